@@ -30,6 +30,10 @@
 #define BENCH_KEY_BYTES    16u     /* "bench/" and ten digits */
 #define BENCH_LATE_US      1000u   /* what leaves later than that after it was due, was late */
 
+#define BENCH_VALUES_BYTES (16u << 20) /* of values, before they repeat */
+
+_Static_assert(VALUE_BYTES_MAX <= BENCH_VALUES_BYTES, "the largest value cannot be cut from them");
+
 struct bench;
 struct ctl;
 struct wire;
@@ -41,7 +45,8 @@ struct bench_slot {
     enum work_kind kind;
     bool writes; /* what is in flight: a put, or a get */
     char key[BENCH_KEY_BYTES];
-    uint64_t due_us; /* latency counts from there */
+    struct slice value; /* of a put */
+    uint64_t due_us;    /* latency counts from there */
 };
 
 /* How requests travel. */
@@ -87,14 +92,15 @@ struct bench {
     struct address endpoints[2 * NODES_MAX];
     size_t endpoint_count;
     size_t node_count; /* that have them */
-    struct buf value;
-    void *road; /* its own */
+    void *road;        /* its own */
 
     /* private to bench_load.c */
     const struct bench_transport *transport;
     struct bench_slot *slots;
     uint64_t slot_count; /* slot i is of connection i modulo their number */
     struct rng rng;
+    struct buf values;
+    size_t values_used;
     enum bench_phase phase;
     uint64_t flying; /* connections or slots that wait for an answer */
     uint64_t asked;  /* in this phase */
@@ -133,9 +139,8 @@ void bench_on_connected(struct bench *b, const struct reply *rep);
 /* From the transport: the answer to what the slot sent. */
 void bench_on_answer(struct bench *b, struct bench_slot *s, const struct reply *rep);
 
-/* The slot's key; and its value, of a put. */
+/* The slot's key. */
 struct slice bench_key(const struct bench_slot *s);
-struct slice bench_value(const struct bench *b, const struct bench_slot *s);
 
 /* ---- bench_report.c ----------------------------------------------------------------------------------- */
 

@@ -13,6 +13,7 @@
  * What can go wrong: nobody answers a greeting, or a key cannot be written in step 2, then that is the
  * result; in step 4 it is counted. At a fixed rate all slots may be taken: what is due waits for the next
  * free one, and what still waits at the end counts with the time that it has waited by then. */
+#include "base/le.h"
 #include "base/mem.h"
 #include "client/client.h"
 #include "dkvctl/bench.h"
@@ -35,11 +36,6 @@ struct slice bench_key(const struct bench_slot *s)
     return slice_of(s->key, sizeof s->key);
 }
 
-struct slice bench_value(const struct bench *b, const struct bench_slot *s)
-{
-    return s->writes ? buf_slice(&b->value) : (struct slice){0};
-}
-
 /* "bench/0000000042". printf would cost more than all else here. */
 static void bench_set_key(struct bench_slot *s, uint64_t number)
 {
@@ -50,8 +46,18 @@ static void bench_set_key(struct bench_slot *s, uint64_t number)
     }
 }
 
+/* Values are cut from random bytes, one after the other, as by LevelDB's db_bench. Were all alike, a store
+ * that compresses would be measured with next to nothing to write. */
+static struct slice bench_next_value(struct bench *b)
+{
+    size_t at = b->values_used + b->value_bytes <= b->values.len ? b->values_used : 0;
+    b->values_used = at + b->value_bytes;
+    return slice_of(b->values.data + at, b->value_bytes);
+}
+
 static void bench_send(struct bench *b, struct bench_slot *s)
 {
+    s->value = s->writes ? bench_next_value(b) : (struct slice){0};
     b->flying++;
     b->transport->send(b, s);
 }
@@ -340,14 +346,15 @@ static bool bench_make_slots(struct bench *b)
     return b->slots != NULL;
 }
 
-static bool bench_make_value(struct bench *b)
+/* test/bench/etcd.go makes the same. */
+static bool bench_make_values(struct bench *b)
 {
-    struct rng rng = {.state = b->value_bytes};
-    uint8_t *value = buf_extend(&b->value, b->value_bytes);
-    for (uint64_t i = 0; value != NULL && i < b->value_bytes; i++) {
-        value[i] = (uint8_t)rng_next(&rng);
+    struct rng rng = {0};
+    uint8_t *bytes = buf_extend(&b->values, BENCH_VALUES_BYTES);
+    for (size_t i = 0; bytes != NULL && i < BENCH_VALUES_BYTES; i += 8) {
+        le_put(bytes + i, rng_next(&rng), 8);
     }
-    return buf_ok(&b->value);
+    return bytes != NULL;
 }
 
 /* What speaks another protocol than ours cannot tell of other nodes. */
@@ -391,7 +398,7 @@ int bench_run(struct bench *b)
     b->loop = session_loop(b->ctl);
     b->transport = b->wire == NULL ? &bench_native : &bench_raw;
     bench_raise_descriptors();
-    if (b->loop == NULL || !bench_make_slots(b) || !bench_make_value(b) || !bench_start_clocks(b)) {
+    if (b->loop == NULL || !bench_make_slots(b) || !bench_make_values(b) || !bench_start_clocks(b)) {
         return out_no_memory();
     }
     bench_find_endpoints(b);

@@ -99,7 +99,7 @@ static void native_send(struct bench *b, struct bench_slot *s)
     c->call.request = (struct request){
         .op = s->writes ? OP_PUT : OP_GET,
         .key = bench_key(s),
-        .value = bench_value(b, s),
+        .value = s->value,
         .consistency = b->ctl->consistency,
         .max_stale_ms = b->ctl->max_stale_ms,
         .token = is_session ? buf_slice(&c->token) : (struct slice){0},

@@ -66,7 +66,7 @@ static struct wire_ask raw_ask(const struct bench *b, const struct bench_slot *s
 {
     return (struct wire_ask){.writes = s->writes,
                              .key = bench_key(s),
-                             .value = bench_value(b, s),
+                             .value = s->value,
                              .replicas = (uint32_t)b->replicas,
                              .is_stale = b->ctl->consistency == READ_STALE};
 }

@@ -171,7 +171,7 @@ int cmd_bench(struct ctl *ctl, int argc, char **argv)
             code = bench_tell_failure(b);
         }
     }
-    buf_fini(&b->value);
+    buf_fini(&b->values);
     buf_fini(&b->failure_keep);
     mem_free(b->slots);
     mem_free(b);

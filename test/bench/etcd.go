@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -47,11 +48,12 @@ type tally struct {
 }
 
 type load struct {
-	kv    []*clientv3.Client
-	value string
-	begin time.Time
-	end   time.Time
-	due   chan time.Time // at a fixed rate: what waits for a client
+	kv     []*clientv3.Client
+	values string // random bytes that values are cut from
+	puts   int64
+	begin  time.Time
+	end    time.Time
+	due    chan time.Time // at a fixed rate: what waits for a client
 }
 
 func fail(err error) {
@@ -81,6 +83,27 @@ func connect() []*clientv3.Client {
 
 func key(n int) string { return fmt.Sprintf("bench/%010d", n) }
 
+// By splitmix64, as src/base/rng.h.
+func randomBytes(n int) string {
+	out := make([]byte, n)
+	for i, state := 0, uint64(0); i < n; i += 8 {
+		state += 0x9E3779B97F4A7C15
+		z := (state ^ state>>30) * 0xBF58476D1CE4E5B9
+		z = (z ^ z>>27) * 0x94D049BB133111EB
+		binary.LittleEndian.PutUint64(out[i:], z^z>>31)
+	}
+	return string(out)
+}
+
+func (l *load) value() string {
+	size := *valueSize
+	if size == 0 {
+		return ""
+	}
+	at := int(atomic.AddInt64(&l.puts, 1)-1) % (len(l.values) / size) * size
+	return l.values[at : at+size]
+}
+
 // etcd refuses writes while it is far behind with applying those it has.
 func putUntilTaken(c *clientv3.Client, k, value string) {
 	_, err := c.Put(context.Background(), k, value)
@@ -103,7 +126,7 @@ func (l *load) fill() time.Duration {
 		go func(c *clientv3.Client) {
 			defer all.Done()
 			for n := atomic.AddInt64(&next, 1); n < int64(*keys); n = atomic.AddInt64(&next, 1) {
-				putUntilTaken(c, key(int(n)), l.value)
+				putUntilTaken(c, key(int(n)), l.value())
 			}
 		}(l.kv[i%len(l.kv)])
 	}
@@ -115,7 +138,7 @@ func (l *load) ask(ctx context.Context, c *clientv3.Client, random *rand.Rand, d
 	var err error
 	k := key(random.Intn(*keys))
 	if *op == "put" {
-		_, err = c.Put(ctx, k, l.value)
+		_, err = c.Put(ctx, k, l.value())
 	} else {
 		var got *clientv3.GetResponse
 		if *stale {
@@ -227,7 +250,7 @@ func percentile(sorted []time.Duration, share float64) int64 {
 
 func main() {
 	flag.Parse()
-	l := load{kv: connect(), value: strings.Repeat("v", *valueSize)}
+	l := load{kv: connect(), values: randomBytes(16 << 20)}
 	out := map[string]interface{}{
 		"op": *op, "protocol": "etcd", "clients": *clients, "connections": len(l.kv), "seconds": *seconds,
 		"value_bytes": *valueSize, "keys": *keys,

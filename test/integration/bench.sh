@@ -29,6 +29,14 @@ done
 expect 0 ctl scan bench/ --count
 [[ $OUT == 50 ]] || fail "$OUT keys instead of 50"
 
+say "values do not repeat: a store that compresses would have next to nothing to write"
+expect 0 bench --fill --seconds 0
+for key in $(seq -f 'bench/%010g' 0 49); do
+    ctl get "$key"
+done >"$DIR/values"
+packed=$(gzip <"$DIR/values" | wc -c)
+((packed >= 50 * 256)) || fail "50 values of 256 bytes can be packed into $packed"
+
 say "every mix, and as fast as answers come"
 for mix in a b c d f; do
     expect 0 bench --mix $mix
