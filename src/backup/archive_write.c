@@ -26,7 +26,7 @@ static void archive_put_block(struct archive_writer *w, enum archive_kind kind)
     size_t before = w->out.len;
     w->failed = w->failed || !buf_ok(&w->raw);
     if (!w->failed) {
-        block_put(&w->out, (uint8_t)kind, buf_slice(&w->raw));
+        block_put(&w->out, (uint8_t)kind, buf_slice(&w->raw), NULL);
     }
     w->failed = w->failed || !buf_ok(&w->out);
     w->offset += w->out.len - before;

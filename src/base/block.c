@@ -2,7 +2,6 @@
 #include "base/block.h"
 
 #include "base/crc32c.h"
-#include "base/lz.h"
 #include "base/reader.h"
 
 #define BLOCK_HEAD_BYTES    12u
@@ -12,14 +11,14 @@
 _Static_assert(BLOCK_RAW_MAX + BLOCK_HEAD_BYTES + BLOCK_CRC_BYTES == BLOCK_MAX,
                "the largest block is another");
 
-void block_put(struct buf *out, uint8_t kind, struct slice raw)
+void block_put(struct buf *out, uint8_t kind, struct slice raw, struct lz_series *series)
 {
     ensure(raw.len <= BLOCK_RAW_MAX);
     size_t begin = out->len;
     buf_put_u32(out, kind);
     buf_put_u32(out, (uint32_t)raw.len);
     buf_put_u32(out, (uint32_t)raw.len);
-    size_t packed = lz_compress(raw, out);
+    size_t packed = lz_compress(series, raw, out);
     if (packed == 0) {
         buf_put(out, raw);
     } else if (buf_ok(out)) {

@@ -1,4 +1,4 @@
-/* block.h - bytes in blocks: each of a kind, compressed if that makes it shorter, with a checksum of its own.
+/* block.h - bytes in blocks: each of a kind, compressed if that is worth it, with a checksum of its own.
  *
  * Snapshots (store/snapshot.h) and backups (backup/archive.h) are streams of them; PROTOCOL.md draws one. */
 #ifndef DKV_BASE_BLOCK_H
@@ -6,12 +6,13 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/lz.h"
 
 #define BLOCK_MAX     (2u << 20)        /* of one as written */
 #define BLOCK_RAW_MAX (BLOCK_MAX - 16u) /* of what is in it */
 
-/* Add one that holds raw, at most BLOCK_RAW_MAX bytes. */
-void block_put(struct buf *out, uint8_t kind, struct slice raw);
+/* Add one that holds raw, at most BLOCK_RAW_MAX bytes; series as for lz_compress(). */
+void block_put(struct buf *out, uint8_t kind, struct slice raw, struct lz_series *series);
 
 /* Gathers a block from pieces of any size. All zero is one at the beginning of a stream. */
 struct block_reader {

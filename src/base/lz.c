@@ -4,7 +4,13 @@
 #include <limits.h>
 #include <lz4.h>
 
-size_t lz_compress(struct slice raw, struct buf *out)
+/* Records with random values of 256 bytes lose up to a fifth, all of it from their heads, which took 7 % of the
+ * processor time of a write (doc/notes/bench.md); with text they lose two thirds (test/bench/journal.c). */
+#define LZ_WORTH_PART    4u    /* a block that does not lose this part of its length, */
+#define LZ_TELLING_BYTES 4096u /* though it is longer than this, */
+#define LZ_UNTRIED       15u   /* is followed by so many that stay as they are */
+
+static size_t lz_try(struct slice raw, struct buf *out)
 {
     if (raw.len < 2 || raw.len > LZ4_MAX_INPUT_SIZE) {
         return 0;
@@ -18,6 +24,22 @@ size_t lz_compress(struct slice raw, struct buf *out)
     int n = LZ4_compress_default((const char *)raw.data, (char *)into, (int)raw.len, (int)room);
     buf_truncate(out, before + (n > 0 ? (size_t)n : 0));
     return n > 0 ? (size_t)n : 0;
+}
+
+size_t lz_compress(struct lz_series *series, struct slice raw, struct buf *out)
+{
+    if (series == NULL || raw.len <= LZ_TELLING_BYTES) {
+        return lz_try(raw, out);
+    }
+    if (series->untried > 0) {
+        series->untried--;
+        return 0;
+    }
+    size_t n = lz_try(raw, out);
+    if (n == 0 || n > raw.len - raw.len / LZ_WORTH_PART) {
+        series->untried = LZ_UNTRIED;
+    }
+    return n;
 }
 
 dkv_err lz_expand(struct slice packed, size_t raw_len, struct buf *out)

@@ -62,6 +62,7 @@ struct snapshot_writer {
     struct buf raw;  /* content of the block being made */
     struct buf from; /* the first key that is not written yet, or one right before it */
     struct snapshot_sums sums;
+    struct lz_series series;
     bool full; /* the block takes no more records */
 };
 
@@ -221,7 +222,7 @@ dkv_err snapshot_write(struct snapshot_writer *w, struct buf *out, bool *done)
     if (!buf_ok(&w->raw) || !buf_ok(&w->from)) {
         return DKV_NO_MEMORY;
     }
-    block_put(out, (uint8_t)kind, buf_slice(&w->raw));
+    block_put(out, (uint8_t)kind, buf_slice(&w->raw), &w->series);
     if (!buf_ok(out)) {
         return DKV_NO_MEMORY;
     }

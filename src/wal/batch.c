@@ -3,7 +3,6 @@
 
 #include "base/crc32c.h"
 #include "base/limits.h"
-#include "base/lz.h"
 #include "base/reader.h"
 
 #define BATCH_MAGIC 0x42766b64u /* "dkvB" */
@@ -46,13 +45,13 @@ static struct slice batch_body(const uint8_t *head, size_t length)
 }
 
 /* A packed body begins with [4 length of the records][4 length of what is packed]; padding ends it. */
-bool batch_pack(const struct buf *b, struct buf *out)
+bool batch_pack(struct lz_series *series, const struct buf *b, struct buf *out)
 {
     struct slice raw = batch_body(b->data, b->len);
     batch_begin(out);
     buf_put_u32(out, (uint32_t)raw.len);
     buf_put_u32(out, 0);
-    size_t packed = buf_ok(out) ? lz_compress(raw, out) : 0;
+    size_t packed = buf_ok(out) ? lz_compress(series, raw, out) : 0;
     if (packed == 0) {
         return false;
     }

@@ -14,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/lz.h"
 
 #define BATCH_HEAD_BYTES 48u
 #define BATCH_SEAL       BIT(0) /* flags */
@@ -34,7 +35,7 @@ void batch_begin(struct buf *b);
 
 /* The same body packed, behind room for a header, into the empty out. False: that is not shorter, or memory
  * ran out: out is to be emptied. */
-bool batch_pack(const struct buf *b, struct buf *out) MUST_CHECK;
+bool batch_pack(struct lz_series *series, const struct buf *b, struct buf *out) MUST_CHECK;
 
 /* Write the header, h->length apart, which is that of b. b is sound and holds a multiple of 8 bytes. */
 void batch_finish(struct buf *b, const struct batch_header *h, uint32_t seed);

@@ -13,11 +13,6 @@
 /* A body up to this long is stored as it is: it takes a few sectors in any case. */
 #define GATHER_PACK_BYTES 4096u
 
-/* After a batch that became shorter by less than an eighth so many long ones are not tried, for what clients
- * store now they store a moment later: of random values of 256 bytes a MiB took 0.55 ms to save 8 percent,
- * and takes a sixteenth of that so; of text 0.9 ms to save 64 percent (test/bench/journal.c). */
-#define GATHER_UNPACKED 15u
-
 /* A batch waits until so long after the last write. After one faster than the other none does: it would cost
  * more than it saves. */
 #define GATHER_WAIT_MS 2u
@@ -163,25 +158,14 @@ void gather_pack(struct gather *g, struct gathered *b)
         return;
     }
     b->tried = true;
-    if (g->unpacked > 0) {
-        g->unpacked--;
-        return;
-    }
-    size_t enough = b->bytes.len - b->bytes.len / 8;
-    b->packed = batch_pack(&b->bytes, &g->scratch);
-    if (!b->packed || g->scratch.len > enough) {
-        g->unpacked = GATHER_UNPACKED;
-    }
+    b->packed = batch_pack(&g->series, &b->bytes, &g->scratch);
     if (b->packed) {
         struct buf raw = b->bytes;
         b->bytes = g->scratch;
         g->scratch = raw;
         g->queued -= g->scratch.len - b->bytes.len;
     }
-    buf_reset(&g->scratch);
-    if (!b->packed || g->scratch.cap > GATHER_KEPT_BYTES) {
-        buf_fini(&g->scratch);
-    }
+    buf_reset_within(&g->scratch, GATHER_KEPT_BYTES);
 }
 
 struct gathered *gather_take(struct gather *g)

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/list.h"
+#include "base/lz.h"
 
 struct keep;
 
@@ -49,7 +50,7 @@ struct gather {
 
     struct keep *keep;  /* borrowed: told in which batches commit marks are */
     struct buf scratch; /* for packing */
-    unsigned unpacked;  /* so many long batches more are not tried */
+    struct lz_series series;
 };
 
 /* On an error g is still to be given to gather_fini(). */

@@ -74,7 +74,7 @@ static void bench_line(enum kind kind, size_t bytes, size_t value_bytes)
     uint64_t begun = bench_now_ns();
     for (size_t i = 0; i < rounds; i++) {
         buf_reset(&packed);
-        shorter = batch_pack(&raw, &packed);
+        shorter = batch_pack(NULL, &raw, &packed);
     }
     uint64_t pack = bench_now_ns() - begun;
     begun = bench_now_ns();

@@ -141,7 +141,7 @@ static void plan_put(struct plan *p, uint32_t flags, uint64_t behind, struct sli
     }
     if (flags == PLAN_PACK) {
         h.flags = 0;
-        if (batch_pack(&b, &packed)) {
+        if (batch_pack(NULL, &b, &packed)) {
             h.flags = BATCH_PACKED;
             buf_reset(&b);
             buf_put(&b, buf_slice(&packed));

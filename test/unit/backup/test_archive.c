@@ -243,7 +243,7 @@ static void put_head(struct buf *out, const char *magic, uint32_t version, uint3
     buf_put_u64(&raw, CLUSTER);
     buf_put_u64(&raw, TIME_MS);
     buf_put_u32(&raw, shards);
-    block_put(out, 1, buf_slice(&raw));
+    block_put(out, 1, buf_slice(&raw), NULL);
     buf_fini(&raw);
 }
 
@@ -252,7 +252,7 @@ static void put_part(struct buf *out, uint32_t shard, uint64_t index)
     struct buf raw = {0};
     buf_put_u32(&raw, shard);
     buf_put_u64(&raw, index);
-    block_put(out, 2, buf_slice(&raw));
+    block_put(out, 2, buf_slice(&raw), NULL);
     buf_fini(&raw);
 }
 
@@ -263,7 +263,7 @@ static void put_key(struct buf *out, uint64_t ttl_ms, uint32_t key_len, uint32_t
     buf_put_u32(&raw, key_len);
     buf_put_u32(&raw, value_len);
     memset(buf_extend(&raw, key_len + 1), 'k', key_len + 1); /* and of the value no more than a byte */
-    block_put(out, 3, buf_slice(&raw));
+    block_put(out, 3, buf_slice(&raw), NULL);
     buf_fini(&raw);
 }
 
@@ -315,7 +315,7 @@ START_TEST(what_makes_no_sense_is_refused_though_its_checksums_are_right)
             put_key(&in, cases[i].ttl_ms, cases[i].key_len, cases[i].value_len);
         }
         if (cases[i].kind != 0) {
-            block_put(&in, cases[i].kind, slice_of(NULL, 0));
+            block_put(&in, cases[i].kind, slice_of(NULL, 0), NULL);
         }
         dkv_err err = read_bad(&in);
         ck_assert_msg(err == cases[i].err, "%s: %s", cases[i].what, err_text(err));

@@ -10,7 +10,7 @@ static const char *const texts[] = {"", "a", "does not get shorter",
 static void put_all(struct buf *stream)
 {
     for (size_t i = 0; i < TEXTS; i++) {
-        block_put(stream, (uint8_t)(i + 1), slice_str(texts[i]));
+        block_put(stream, (uint8_t)(i + 1), slice_str(texts[i]), NULL);
     }
     ck_assert(buf_ok(stream));
 }

@@ -21,7 +21,7 @@ START_TEST(what_gets_shorter_comes_back)
         struct buf packed = {0};
         struct buf back = {0};
         fill(&raw, len, 2, len);
-        size_t n = lz_compress(buf_slice(&raw), &packed);
+        size_t n = lz_compress(NULL, buf_slice(&raw), &packed);
         ck_assert_uint_gt(n, 0);
         ck_assert_uint_lt(n, len);
         ck_assert_uint_eq(n, packed.len);
@@ -40,12 +40,38 @@ START_TEST(what_would_not_get_shorter_is_left_alone)
     struct buf out = {0};
     fill(&raw, 5000, 256, 1);
     buf_put_text(&out, "before");
-    ck_assert_uint_eq(lz_compress(buf_slice(&raw), &out), 0);
-    ck_assert_uint_eq(lz_compress(slice_str("x"), &out), 0);
-    ck_assert_uint_eq(lz_compress((struct slice){0}, &out), 0);
+    ck_assert_uint_eq(lz_compress(NULL, buf_slice(&raw), &out), 0);
+    ck_assert_uint_eq(lz_compress(NULL, slice_str("x"), &out), 0);
+    ck_assert_uint_eq(lz_compress(NULL, (struct slice){0}, &out), 0);
     ck_assert_uint_eq(out.len, 6);
     buf_fini(&raw);
     buf_fini(&out);
+}
+END_TEST
+
+START_TEST(a_series_rests_after_a_long_block_that_lost_little)
+{
+    static const struct {
+        size_t random; /* bytes of the first block, */
+        size_t zeroes; /* and behind them */
+        unsigned untried;
+    } cases[] = {{10000, 0, 15}, {8000, 2000, 15}, {7000, 3000, 0}, {4096, 0, 0}};
+    static const uint8_t zeroes[10000];
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct lz_series series = {0};
+        struct buf raw = {0};
+        struct buf out = {0};
+        unsigned untried = 0;
+        fill(&raw, cases[i].random, 256, 1);
+        buf_put(&raw, slice_of(zeroes, cases[i].zeroes));
+        (void)lz_compress(&series, buf_slice(&raw), &out);
+        while (untried < 100 && lz_compress(&series, slice_of(zeroes, sizeof zeroes), &out) == 0) {
+            untried++;
+        }
+        ck_assert_uint_eq(untried, cases[i].untried);
+        buf_fini(&raw);
+        buf_fini(&out);
+    }
 }
 END_TEST
 
@@ -55,7 +81,7 @@ START_TEST(what_is_not_that_long_is_corrupt)
     struct buf packed = {0};
     struct buf back = {0};
     fill(&raw, 1000, 2, 3);
-    ck_assert_uint_gt(lz_compress(buf_slice(&raw), &packed), 0);
+    ck_assert_uint_gt(lz_compress(NULL, buf_slice(&raw), &packed), 0);
     ck_assert(lz_expand(buf_slice(&packed), 999, &back) == DKV_CORRUPT);
     ck_assert(lz_expand(buf_slice(&packed), 1001, &back) == DKV_CORRUPT);
     ck_assert(lz_expand((struct slice){0}, 0, &back) == DKV_CORRUPT);
@@ -73,6 +99,7 @@ Suite *lz_suite(void)
     TCase *cases = tcase_create("lz");
     tcase_add_test(cases, what_gets_shorter_comes_back);
     tcase_add_test(cases, what_would_not_get_shorter_is_left_alone);
+    tcase_add_test(cases, a_series_rests_after_a_long_block_that_lost_little);
     tcase_add_test(cases, what_is_not_that_long_is_corrupt);
     suite_add_tcase(suite, cases);
     return suite;

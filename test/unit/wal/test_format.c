@@ -165,7 +165,7 @@ START_TEST(a_packed_batch_returns_as_it_went_and_no_flip_passes)
     for (uint64_t i = 0; i < 300; i++) {
         record_put_vote(&raw, (uint32_t)i, i, i % 3);
     }
-    ck_assert(batch_pack(&raw, &b));
+    ck_assert(batch_pack(NULL, &raw, &b));
     ck_assert_uint_lt(b.len, raw.len);
     batch_finish(&b, &h, segment_seed(&owner));
     ck_assert(batch_decode(buf_slice(&b), segment_seed(&owner), 5, &back));
