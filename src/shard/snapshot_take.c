@@ -65,7 +65,7 @@ static void take_undo_work(struct job *job)
 static void take_on_undone(struct snapshot_job *j)
 {
     struct take *t = take_of(j);
-    buf_fini(&t->blocks);
+    buf_fini(&t->block);
     take_move(t, TAKE_IDLE);
 }
 
@@ -86,16 +86,17 @@ static void take_undo(struct snapshots *s)
 
 /* ---- writing ------------------------------------------------------------------------------------------ */
 
+/* Block by block, each while it is still in the processor's cache. */
 static dkv_err take_write_some(struct take *t)
 {
-    buf_reset(&t->blocks);
-    while (!t->written && t->blocks.len < SNAPSHOT_JOB_BYTES) {
-        dkv_err err = snapshot_write(t->writer, &t->blocks, &t->written);
-        if (err != DKV_OK) {
-            return err;
-        }
+    dkv_err err = DKV_OK;
+    while (err == DKV_OK && !t->written && t->job_bytes < SNAPSHOT_JOB_BYTES) {
+        buf_reset(&t->block);
+        err = snapshot_write(t->writer, &t->block, &t->written);
+        err = err == DKV_OK ? snapfile_append(&t->file, buf_slice(&t->block)) : err;
+        t->job_bytes += t->block.len;
     }
-    return snapfile_append(&t->file, buf_slice(&t->blocks));
+    return err;
 }
 
 static void take_write_work(struct job *job)
@@ -126,7 +127,7 @@ static void take_on_published(struct snapshot_job *j)
     }
     struct journal_mark mark = {.index = t->id.index, .term = t->id.term};
     t->batch = journal_put_mark(s->node->journal, t->id.group, &mark);
-    buf_fini(&t->blocks);
+    buf_fini(&t->block);
     take_move(t, TAKE_MARKING);
 }
 
@@ -149,7 +150,8 @@ static void take_on_written(struct snapshot_job *j)
 {
     struct take *t = take_of(j);
     struct snapshots *s = j->owner;
-    s->stats.written += t->blocks.len;
+    s->stats.written += t->job_bytes;
+    t->job_bytes = 0;
     if (t->err != DKV_OK || t->replica == NULL) {
         take_undo(s);
     } else if (!t->written) {

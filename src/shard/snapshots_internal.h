@@ -43,7 +43,8 @@ struct take {
     struct group_snapshot about;
     struct snapshot_writer *writer;
     struct snapfile file;
-    struct buf blocks;           /* of one job */
+    struct buf block;            /* on its way to the file */
+    size_t job_bytes;            /* out of the job: what it has written */
     bool written;                /* out of the job: the last block is in the file */
     struct snapshot_words words; /* out of the job that publishes */
     dkv_err err;                 /* out of the job */
