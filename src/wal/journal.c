@@ -4,8 +4,8 @@
  *   1. journal_open reads what is there (replay.c) and where it ends;
  *   2. journal_start has a first segment made, or what was found made good (replay.h): the spare segment, if
  *      there is one, then the mend;
- *   3. puts gather in the open batch (gather.c); journal_turn lets it leave: journal_pump cuts it, completes
- *      its header and writes it; journal_on_written reports it durable and pumps the next;
+ *   3. puts (journal_put.c) gather in the open batch (gather.c); journal_turn lets it leave: journal_pump
+ *      cuts it, completes its header and writes it; journal_on_written reports it durable and pumps the next;
  *   4. what is needed of what was put, and where it lies, keep.c knows: journal_turn asks it what may go;
  *   5. a batch that does not fit the segment waits for the spare one (spare.c), which is made ready when the
  *      current one is half full, of a file that is not needed any more if there is one; then a seal is
@@ -18,80 +18,16 @@
  *     must;
  *   - the owner closes from inside one of its callbacks, or at any step of the start: journal_settle looks
  *     after every event whether all is quiet, and only then frees. */
-#include "wal/journal.h"
+#include "wal/journal_internal.h"
 
 #include "base/deadline.h"
-#include "base/jobs.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "wal/batch.h"
-#include "wal/gather.h"
-#include "wal/keep.h"
-#include "wal/record.h"
 #include "wal/replay.h"
-#include "wal/segment.h"
-#include "wal/spare.h"
 
 #include <inttypes.h>
-
-enum journal_state {
-    JOURNAL_READ,     /* opened */
-    JOURNAL_STARTING, /* journal_start was called, its callback has not fired */
-    JOURNAL_RUNNING,
-    JOURNAL_FAILED
-};
-#define JOURNAL_STATES 4
-
-struct journal {
-    struct journal_config config;
-    struct segment_owner owner;
-    uint32_t seed; /* of checksums */
-    bool is_new;
-    enum journal_state state;
-    dkv_err failure; /* why FAILED */
-
-    struct disk_file *file; /* the segment being written; NULL: the first is yet to be made */
-    uint64_t generation;    /* its */
-    uint64_t bytes;         /* its */
-    uint64_t offset;        /* where the next batch goes in it */
-    struct keep keep;       /* what is needed of what was put */
-    struct job removal;     /* of a segment that nobody needs, */
-    bool removing;          /* under way */
-    char removed[SEGMENT_NAME_BYTES];
-    dkv_err removal_err;
-    struct spare spare;
-    bool crowded;          /* the disk had no room for a spare when one was last made, */
-    uint64_t try_spare_ms; /* which is tried again then; 0: from SPARE_RETRY_MS after the next turn on */
-    struct segment_header found;  /* a spare found at start-up */
-    struct disk_file *found_file; /* it, until adopted; NULL: none */
-
-    struct gather gather;
-    struct gathered *flying; /* the batch being written; NULL: none */
-    struct disk_write write; /* of the batch, the mend or a seal */
-    bool writing;            /* write is in the seam, */
-    uint64_t write_us;       /* when it began, */
-    uint64_t write_ms;       /* by the clock of the turns, */
-    uint64_t writes;         /* as many as there were so far, it included */
-    uint64_t claim;          /* synced_through of what is being written */
-    struct buf mend;         /* what journal_start writes again, until it has */
-    uint64_t mend_at;
-    struct buf seal;
-
-    uint64_t durable; /* highest durable batch */
-    uint64_t content; /* highest durable batch that holds more than marks */
-    uint64_t vouched; /* highest batch that a durable one calls durable */
-    bool turned;      /* a turn has ended since something was put into the open batch */
-    uint64_t turn_ms; /* when the last one ended */
-    uint64_t marks_due_ms;
-    struct journal_stats stats;
-
-    journal_cb start_cb;
-    unsigned calling; /* > 0: inside a callback that will return to us, so not to be freed */
-    bool closing;
-    journal_cb close_cb;
-    void *close_ctx;
-};
 
 static const unsigned journal_next[JOURNAL_STATES] = {
     [JOURNAL_READ] = BIT(JOURNAL_STARTING),
@@ -575,113 +511,6 @@ void journal_start(struct journal *j, journal_cb cb)
     }
 }
 
-/* Where to put a record; NULL: nowhere, for memory ran out or the journal is closing. */
-static struct buf *journal_room(struct journal *j, enum record_kind kind, size_t data_len)
-{
-    return j->closing ? NULL : gather_room(&j->gather, record_bytes(kind, data_len));
-}
-
-/* After each record, put or not: the number of the batch it is in. */
-static uint64_t journal_end_put(struct journal *j)
-{
-    j->gather.starved = j->gather.starved || !keep_ok(&j->keep);
-    return j->gather.next;
-}
-
-uint64_t journal_put_vote(struct journal *j, uint32_t group, uint64_t term, uint64_t vote)
-{
-    ensure(group <= SHARDS_MAX);
-    struct buf *b = journal_room(j, RECORD_VOTE, 0);
-    if (b != NULL) {
-        record_put_vote(b, group, term, vote);
-        keep_vote(&j->keep, group, term, vote, j->gather.next);
-    }
-    return journal_end_put(j);
-}
-
-uint64_t journal_put_entries(struct journal *j, uint32_t group, uint64_t first, const struct entry *entries,
-                             size_t n)
-{
-    ensure(group <= SHARDS_MAX);
-    for (size_t i = 0; i < n; i++) {
-        struct buf *b = journal_room(j, RECORD_ENTRY, entries[i].data.len);
-        if (b != NULL) {
-            record_put_entry(b, group, first + i, &entries[i]);
-            keep_entry(&j->keep, group, first + i, j->gather.next);
-        }
-    }
-    return journal_end_put(j);
-}
-
-/* Would a CROWDED_PART of the segment be left behind so many bytes more? */
-static bool journal_leaves_room(const struct journal *j, size_t bytes)
-{
-    return j->offset + gather_backlog(&j->gather) + bytes + j->bytes / CROWDED_PART <= j->bytes;
-}
-
-bool journal_carry_entries(struct journal *j, uint32_t group, uint64_t first, const struct entry *entries,
-                           size_t n)
-{
-    ensure(group <= SHARDS_MAX);
-    size_t bytes = 0;
-    for (size_t i = 0; i < n; i++) {
-        bytes += record_bytes(RECORD_ENTRY, entries[i].data.len);
-    }
-    /* What is left of a full disk is for votes. */
-    bool has_room = !j->crowded && (journal_leaves_room(j, bytes) || j->spare.state == SPARE_READY);
-    if (j->closing || !has_room || BATCH_HEAD_BYTES + bytes > j->gather.batch_max) {
-        return false;
-    }
-    struct buf *b = gather_room(&j->gather, bytes);
-    for (size_t i = 0; i < n && b != NULL; i++) {
-        record_put_entry(b, group, first + i, &entries[i]);
-        keep_entry(&j->keep, group, first + i, j->gather.next);
-    }
-    (void)journal_end_put(j);
-    return true;
-}
-
-uint64_t journal_put_replica(struct journal *j, uint32_t group, uint64_t replica)
-{
-    ensure(group <= SHARDS_MAX);
-    struct buf *b = journal_room(j, RECORD_REPLICA, 0);
-    if (b != NULL) {
-        record_put_replica(b, group, replica, true);
-        keep_replica(&j->keep, group, replica, true, j->gather.next);
-        gather_forget_commit(&j->gather, group);
-    }
-    return journal_end_put(j);
-}
-
-uint64_t journal_put_mark(struct journal *j, uint32_t group, const struct journal_mark *mark)
-{
-    ensure(group <= SHARDS_MAX);
-    struct buf *b = journal_room(j, RECORD_MARK, 0);
-    if (b != NULL) {
-        record_put_mark(b, group, mark);
-        keep_mark(&j->keep, group, mark, j->gather.next);
-    }
-    return journal_end_put(j);
-}
-
-uint64_t journal_put_note(struct journal *j, uint32_t key, struct slice value)
-{
-    ensure(value.len <= NOTE_BYTES_MAX);
-    struct buf *b = journal_room(j, RECORD_NOTE, value.len);
-    if (b != NULL) {
-        record_put_note(b, key, value);
-        keep_note(&j->keep, key, value, j->gather.next);
-    }
-    return journal_end_put(j);
-}
-
-void journal_set_commit(struct journal *j, uint32_t group, uint64_t index)
-{
-    if (!j->closing) {
-        gather_set_commit(&j->gather, group, index);
-    }
-}
-
 void journal_release(struct journal *j, uint32_t group, uint64_t index)
 {
     ensure(group <= SHARDS_MAX);
@@ -767,11 +596,6 @@ uint64_t journal_durable(const struct journal *j)
 size_t journal_backlog(const struct journal *j)
 {
     return gather_backlog(&j->gather);
-}
-
-bool journal_is_crowded(const struct journal *j)
-{
-    return j->crowded && !journal_leaves_room(j, 0);
 }
 
 uint64_t journal_writing(const struct journal *j)

@@ -2,7 +2,7 @@ noinst_LIBRARIES += libwal.a
 libwal_a_SOURCES = \
 	src/wal/batch.c src/wal/batch.h \
 	src/wal/gather.c src/wal/gather.h \
-	src/wal/journal.c src/wal/journal.h \
+	src/wal/journal.c src/wal/journal.h src/wal/journal_internal.h src/wal/journal_put.c \
 	src/wal/keep.c src/wal/keep.h \
 	src/wal/record.c src/wal/record.h \
 	src/wal/replay.c src/wal/replay.h \
