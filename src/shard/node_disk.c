@@ -85,6 +85,8 @@ static void disk_judge(struct node *n, uint64_t now_ms)
     }
     if (d->health == DISK_FULL) {
         snapshots_have_room(n->snapshots);
+    } else if (health == DISK_FULL) {
+        journal_set_reserve(n->journal, 0);
     }
     d->health = health;
     d->since_ms = now_ms;

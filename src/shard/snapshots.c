@@ -14,7 +14,10 @@
  * 3 L + 128 MiB is full. For that a snapshot has to be written at least twice as fast as the log grows: when
  * a quarter of H more is held back than should be, it is written as fast as the disk allows. And as H bytes
  * of log go between two snapshots of all groups, which are L = 2 H at most once H grows with the state, they
- * cost at most twice what is written to the log anyway. */
+ * cost at most twice what is written to the log anyway.
+ *
+ * All groups that write pin the oldest segment, so their snapshots come in a round that frees all of H at
+ * once. The journal keeps those files for the next H bytes, unless room is short. */
 #include "shard/snapshots_internal.h"
 
 #include "base/deadline.h"
@@ -121,6 +124,9 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
 
 void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 {
+    if (!s->closing) {                            /* a job may outlive the journal */
+        journal_set_reserve(s->node->journal, 0); /* it may be room that was missing */
+    }
     s->retry_ms = s->retry_ms == 0 ? SNAPSHOT_RETRY_MS : s->retry_ms * 2;
     s->retry_ms = s->retry_ms < SNAPSHOT_RETRY_MS_MAX ? s->retry_ms : SNAPSHOT_RETRY_MS_MAX;
     s->look_ms = now_ms + s->retry_ms;
@@ -296,6 +302,7 @@ void snapshots_ask(struct snapshots *s, uint32_t group)
 
 void snapshots_ask_all(struct snapshots *s)
 {
+    journal_set_reserve(s->node->journal, 0); /* whoever asks expects the journal to shrink */
     for (uint32_t i = 0; i < s->groups; i++) {
         snapshots_ask(s, i);
     }
@@ -455,6 +462,8 @@ static void snapshots_take_pinning(struct snapshots *s, uint64_t now_ms)
     unsigned over = snapshots_over(s);
     if (over > 0 && journal_pinned_by(s->node->journal, &group) &&
         (over == 2 || !serve_has(s, group, now_ms))) {
+        bool has_room = node_disk_health(s->node) != DISK_FULL && s->retry_ms == 0;
+        journal_set_reserve(s->node->journal, has_room ? snapshots_hold(s) : 0);
         if (snapshots_try(s, group, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms)) {
             return;
         }

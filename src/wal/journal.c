@@ -213,18 +213,22 @@ static void journal_on_removed(struct job *job)
     journal_settle(j);
 }
 
-/* Of the files that nobody needs keep one for the next spare segment, or none if there is a spare; and none
- * that another size of segments has left. One is removed at a time, oldest first. */
+/* Is the oldest file that nobody needs to stay? For the next spare segment, or as part of the reserve; not if
+ * another size of segments has left it. */
+static bool journal_will_reuse(const struct journal *j, const struct keep_segment *old)
+{
+    bool is_next = j->spare.state == SPARE_NONE && keep_count_free(&j->keep) == 1;
+    bool is_reserved = (j->keep.segment_count - 1) * old->bytes < j->reserve_bytes;
+    return old->bytes == j->config.segment_bytes && (is_next || is_reserved);
+}
+
+/* The others are removed, one at a time, oldest first. */
 static void journal_trim(struct journal *j)
 {
     struct keep_segment old;
     bool busy = j->removing || j->spare.state == SPARE_MAKING; /* or a later one might go first */
     if (j->state != JOURNAL_RUNNING || j->closing || j->config.jobs == NULL || busy ||
-        !keep_find_free(&j->keep, &old)) {
-        return;
-    }
-    size_t wanted = j->spare.state == SPARE_NONE && old.bytes == j->config.segment_bytes ? 1 : 0;
-    if (keep_count_free(&j->keep) <= wanted) {
+        !keep_find_free(&j->keep, &old) || journal_will_reuse(j, &old)) {
         return;
     }
     keep_take_free(&j->keep);
@@ -515,6 +519,12 @@ void journal_release(struct journal *j, uint32_t group, uint64_t index)
 {
     ensure(group <= SHARDS_MAX);
     keep_release(&j->keep, group, index);
+}
+
+void journal_set_reserve(struct journal *j, uint64_t bytes)
+{
+    j->reserve_bytes = bytes;
+    journal_trim(j);
 }
 
 uint64_t journal_held(const struct journal *j)

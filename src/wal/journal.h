@@ -8,13 +8,13 @@
  * snapshot; the oldest segments that hold no other entries are let go in the background, after the newest
  * replica, vote, mark and commit index of every group and the notes whose latest copy lies in them were put
  * again and are durable, and with them the new floor (the oldest generation still needed). A file that was
- * let go becomes the next spare segment by a new name; what is more than one such file, or of another size
- * than segments have now, is removed if there are jobs to do it.
+ * let go becomes the next spare segment by a new name; further ones beyond the reserve, and those of another
+ * size than segments have now, are removed if there are jobs to do it.
  *
- * Bound: the directory holds journal_held() and two files more, of which one is the spare segment, a loop
- * turn and a write or two after what was held went down; segments that could go only by carrying more than
- * half of what they free stay (4,096 groups take 0.3 MiB). Without jobs files are reused, never removed: then
- * it is two more than were ever held at once.
+ * Bound: the directory holds journal_held() or the reserve, whichever is more, and two files, of which one is
+ * the spare segment, a loop turn and a write or two after what was held went down; segments that could go
+ * only by carrying more than half of what they free stay (4,096 groups take 0.3 MiB). Without jobs files are
+ * reused, never removed: then it is two more than were ever held at once.
  *
  * A full disk ends nothing: a spare segment that there is no room for is tried again and again
  * (SPARE_RETRY_MS), or made of the next file that is let go. Meanwhile the current segment goes on being
@@ -138,6 +138,11 @@ struct journal_stats {
     struct durations writes; /* from the beginning of a write to its end, which is durable */
 };
 const struct journal_stats *journal_stats(const struct journal *j);
+
+/* The journal is expected to grow to so many bytes of complete segments again, rounded up to whole ones: files
+ * that were let go stay up to there, as by PostgreSQL's min_wal_size. A new one would have to be filled with
+ * zeroes first, so each byte of log would be written twice. At first 0. */
+void journal_set_reserve(struct journal *j, uint64_t bytes);
 
 /* Bytes of the segments that cannot be let go yet, that is from the oldest with an unreleased entry on, the
  * one being written included. Linear in the groups, as the next: about 20 microseconds for 4,096. */

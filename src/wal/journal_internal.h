@@ -31,6 +31,7 @@ struct journal {
     uint64_t bytes;         /* its */
     uint64_t offset;        /* where the next batch goes in it */
     struct keep keep;       /* what is needed of what was put */
+    uint64_t reserve_bytes; /* journal_set_reserve() */
     struct job removal;     /* of a segment that nobody needs, */
     bool removing;          /* under way */
     char removed[SEGMENT_NAME_BYTES];

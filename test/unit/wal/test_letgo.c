@@ -182,6 +182,47 @@ START_TEST(a_group_with_unreleased_entries_pins_until_they_are_released)
 }
 END_TEST
 
+static void settle(struct twin *t)
+{
+    for (unsigned n = 0; n < 100; n++) {
+        rig_write(&t->rig);
+        twin_work(t);
+    }
+}
+
+START_TEST(files_of_the_reserve_are_used_again_and_go_with_it)
+{
+    unsigned tried = 0;
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct twin t;
+        twin_init(&t, seed);
+        twin_begin_life(&t, twin_open(&t, seed));
+        uint64_t segment = t.rig.config.segment_bytes;
+        journal_set_reserve(t.rig.journal, 10 * segment);
+        twin_entry(&t, 2, 1);
+        while (count_files(&t.rig) < 20) {
+            overwrite(&t, 1, 20);
+        }
+        twin_mark(&t, 2, 1, false);
+        rig_write(&t.rig);
+        twin_release(&t, 2);
+        for (unsigned i = 0; i < 20 && t.rig.config.jobs != NULL; i++, tried++) {
+            settle(&t);
+            ck_assert_uint_ge(count_files(&t.rig), 10 + 1);
+            ck_assert_uint_le(count_files(&t.rig), 10 + 2);
+            twin_look_after_crash(&t, seed);
+            overwrite(&t, 1, 20);
+        }
+        journal_set_reserve(t.rig.journal, 0);
+        settle(&t);
+        ck_assert(t.rig.config.jobs == NULL ||
+                  count_files(&t.rig) <= journal_held(t.rig.journal) / segment + 2);
+        twin_fini(&t);
+    }
+    ck_assert_uint_gt(tried, 0);
+}
+END_TEST
+
 START_TEST(entries_that_cannot_be_released_are_carried_whole_or_not_at_all)
 {
     struct twin t;
@@ -396,6 +437,7 @@ Suite *letgo_suite(void)
     tcase_add_test(t, endless_overwriting_takes_a_bounded_number_of_files);
     tcase_add_test(t, a_group_that_writes_rarely_is_carried_and_holds_nothing_back);
     tcase_add_test(t, a_group_with_unreleased_entries_pins_until_they_are_released);
+    tcase_add_test(t, files_of_the_reserve_are_used_again_and_go_with_it);
     tcase_add_test(t, entries_that_cannot_be_released_are_carried_whole_or_not_at_all);
     tcase_add_test(t, a_new_replica_or_a_received_snapshot_ends_a_pin);
     tcase_add_test(t, what_must_be_carried_never_fills_what_it_empties);
