@@ -76,6 +76,7 @@ struct disk_ops {
 /* Implementations embed these as their first member. */
 struct disk {
     const struct disk_ops *ops;
+    size_t page_bytes; /* who writes a part of such a page may have to wait until it is read; 0: never */
 };
 
 struct disk_file {

@@ -500,7 +500,7 @@ dkv_err net_disk_open(struct net *n, const char *path, struct disk **out, struct
     if (d == NULL) {
         return DKV_NO_MEMORY;
     }
-    d->disk.ops = &disk_ops;
+    d->disk = (struct disk){.ops = &disk_ops, .page_bytes = (size_t)sysconf(_SC_PAGESIZE)};
     d->net = n;
     d->work.data = d;
     d->zeroes = mem_zalloc(1, DISK_ZEROES);

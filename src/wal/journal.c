@@ -156,7 +156,7 @@ static void journal_note_written(struct journal *j, dkv_err err)
 {
     j->writing = false;
     if (err == DKV_OK) {
-        j->stats.bytes += j->write.data.len;
+        j->stats.bytes += j->flying != NULL ? j->flying->bytes.len : j->write.data.len;
     }
     if (err == DKV_OK && j->config.clock_us != NULL) {
         uint64_t us = journal_clock(j) - j->write_us;
@@ -165,12 +165,12 @@ static void journal_note_written(struct journal *j, dkv_err err)
     }
 }
 
-static void journal_write(struct journal *j, uint64_t offset, const struct buf *data, disk_write_cb cb)
+static void journal_write(struct journal *j, uint64_t offset, struct slice data, disk_write_cb cb)
 {
     ensure(!j->writing);
     j->write_us = journal_clock(j);
     j->write_ms = j->turn_ms;
-    j->write = (struct disk_write){.offset = offset, .data = buf_slice(data), .cb = cb};
+    j->write = (struct disk_write){.offset = offset, .data = data, .cb = cb};
     j->writing = true;
     j->writes++;
     j->file->ops->write(j->file, &j->write);
@@ -280,7 +280,7 @@ static void journal_roll(struct journal *j, uint64_t number)
     struct batch_header h = {
         .flags = BATCH_SEAL, .generation = j->generation, .number = number, .synced_through = j->claim};
     batch_finish(&j->seal, &h, j->seed);
-    journal_write(j, j->offset, &j->seal, journal_on_sealed);
+    journal_write(j, j->offset, buf_slice(&j->seal), journal_on_sealed);
 }
 
 static void journal_on_written(struct disk_write *req, dkv_err err)
@@ -317,6 +317,23 @@ static void journal_on_written(struct disk_write *req, dkv_err err)
     journal_settle(j);
 }
 
+/* The batch, and zeroes up to the end of the page, over which the next one is written. What a reused segment
+ * had there is seldom in the kernel's cache: each write would wait until that was read from the disk. */
+static struct slice journal_pad(const struct journal *j, struct buf *batch)
+{
+    size_t page = j->config.disk->page_bytes;
+    size_t len = batch->len;
+    uint64_t end = j->offset + len;
+    size_t pad = page == 0 ? 0 : (page - end % page) % page;
+    uint8_t *zeroes = end + pad <= j->bytes ? buf_extend(batch, pad) : NULL;
+    if (zeroes != NULL) { /* else it is only slower */
+        memset(zeroes, 0, pad);
+    }
+    struct slice padded = buf_slice(batch);
+    buf_truncate(batch, len);
+    return padded;
+}
+
 /* Write the next batch if there is one, nothing is on its way, and it fits. */
 static void journal_pump(struct journal *j)
 {
@@ -342,7 +359,7 @@ static void journal_pump(struct journal *j)
     struct batch_header h = {.generation = j->generation, .number = b->number, .synced_through = j->claim};
     h.flags = b->packed ? BATCH_PACKED : 0;
     batch_finish(&b->bytes, &h, j->seed);
-    journal_write(j, j->offset, &b->bytes, journal_on_written);
+    journal_write(j, j->offset, journal_pad(j, &b->bytes), journal_on_written);
     journal_check(j);
 }
 
@@ -386,7 +403,7 @@ static void journal_go_on_starting(struct journal *j)
         journal_take_spare(j);
         journal_started(j);
     } else {
-        journal_write(j, j->mend_at, &j->mend, journal_on_mended);
+        journal_write(j, j->mend_at, buf_slice(&j->mend), journal_on_mended);
     }
 }
 

@@ -223,6 +223,49 @@ START_TEST(files_of_the_reserve_are_used_again_and_go_with_it)
 }
 END_TEST
 
+/* Where the batches of a segment end. */
+static size_t batches_end(struct slice image, uint64_t generation)
+{
+    struct segment_header h;
+    struct batch_header b;
+    size_t at = SEGMENT_HEAD_BYTES;
+    ck_assert(segment_decode(image, &h));
+    while (batch_decode(slice_of(image.data + at, image.len - at), segment_seed(&h.owner), generation, &b)) {
+        at += b.length;
+        if ((b.flags & BATCH_SEAL) != 0) {
+            return image.len;
+        }
+    }
+    return at;
+}
+
+START_TEST(a_batch_leaves_nothing_of_the_page_in_which_it_ends)
+{
+    static const uint8_t zeroes[512];
+    struct twin t;
+    unsigned seen = 0;
+    twin_init(&t, 1);
+    memdisk_disk(t.rig.disk)->page_bytes = sizeof zeroes;
+    twin_begin_life(&t, twin_open(&t, 1));
+    overwrite(&t, 1, 300); /* from here on segments are made of old ones */
+    for (unsigned i = 0; i < 100; i++) {
+        overwrite(&t, 1, 1);
+        for (uint64_t n = twin_lowest_segment(&t); memdisk_get(t.rig.disk, rig_segment(n)).data != NULL;
+             n++) {
+            struct slice image = memdisk_get(t.rig.disk, rig_segment(n));
+            size_t end = batches_end(image, n);
+            ck_assert_uint_eq(image.len, t.rig.config.segment_bytes);
+            if (end > SEGMENT_HEAD_BYTES && end + sizeof zeroes <= image.len) {
+                ck_assert(memcmp(image.data + end, zeroes, -end % sizeof zeroes) == 0);
+                seen++;
+            }
+        }
+    }
+    ck_assert_uint_gt(seen, 50);
+    twin_fini(&t);
+}
+END_TEST
+
 START_TEST(entries_that_cannot_be_released_are_carried_whole_or_not_at_all)
 {
     struct twin t;
@@ -438,6 +481,7 @@ Suite *letgo_suite(void)
     tcase_add_test(t, a_group_that_writes_rarely_is_carried_and_holds_nothing_back);
     tcase_add_test(t, a_group_with_unreleased_entries_pins_until_they_are_released);
     tcase_add_test(t, files_of_the_reserve_are_used_again_and_go_with_it);
+    tcase_add_test(t, a_batch_leaves_nothing_of_the_page_in_which_it_ends);
     tcase_add_test(t, entries_that_cannot_be_released_are_carried_whole_or_not_at_all);
     tcase_add_test(t, a_new_replica_or_a_received_snapshot_ends_a_pin);
     tcase_add_test(t, what_must_be_carried_never_fills_what_it_empties);

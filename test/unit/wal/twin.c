@@ -250,6 +250,7 @@ void twin_init(struct twin *t, uint64_t seed)
     t->jobs.ops = &twin_jobs;
     rig_init(&t->rig, SEGMENT_BYTES_LEAST + 8 * rng_below(&t->rng, 500));
     t->rig.config.jobs = rng_below(&t->rng, 2) == 0 ? NULL : &t->jobs;
+    memdisk_disk(t->rig.disk)->page_bytes = seed % 3 * 512;
 }
 
 void twin_fini(struct twin *t)
