@@ -35,6 +35,14 @@ void record_free(struct record *r); /* only one that no tree has taken; NULL is 
 /* Bytes of its allocation, without room that is left. */
 size_t record_size(const struct record *r);
 
+/* Begin to fetch the first cache lines of it, all at once: how long it is only the first of them tells. */
+static inline void record_prefetch(const struct record *r)
+{
+    for (uintptr_t line = 0; line < 6; line++) {
+        __builtin_prefetch((const void *)((uintptr_t)r + 64 * line));
+    }
+}
+
 static inline struct slice record_key(const struct record *r)
 {
     return slice_of(r->bytes, r->key_len);

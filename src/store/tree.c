@@ -12,6 +12,9 @@
  * share. Measured: 81 to 85 bytes with a million keys, in order and not (doc/notes/store.md). */
 #define TREE_KEY_OVERHEAD 88u
 
+/* Records lie anywhere in memory: who walks over them asks for the one so far ahead. */
+#define TREE_READ_AHEAD 3u
+
 struct tree {
     struct node *root; /* NULL: empty */
     struct reclaim reclaim;
@@ -497,7 +500,10 @@ const struct record *tree_next(struct tree_cursor *c)
         return NULL;
     }
     struct node *n = c->node[c->depth - 1];
-    c->at[c->depth - 1]++;
+    unsigned ahead = ++c->at[c->depth - 1] + TREE_READ_AHEAD;
+    if (n->level == 0 && ahead < n->count) {
+        record_prefetch(n->records[ahead]);
+    }
     while (n->level > 0) {
         n = n->children[c->at[c->depth - 1]];
         tree_push(c, n, 0);
