@@ -60,6 +60,22 @@ static void keyed_answer_write(struct router_call *call)
     buf_fini(&why);
 }
 
+/* It was never proposed, though this node leads: too much was in flight for as long as it could wait. */
+static bool keyed_was_crowded_out(const struct router_call *call)
+{
+    const struct replica *r = node_replica(router_node(call->router), call->shard);
+    return call->write.index == 0 && router_now(call->router) >= call->patience_ms && r != NULL &&
+           replica_status(r)->ready && !replica_status(r)->transferring;
+}
+
+static void keyed_fail_crowded(struct router_call *call)
+{
+    struct buf why = {0};
+    buf_put_text(&why, "the shard gets more writes than its replicas store in time");
+    explain_missing(router_node(call->router), call->shard, &why);
+    admit_refuse(call, DKV_UNAVAILABLE, &why);
+}
+
 static void keyed_on_written(struct replica_write *op, dkv_err err)
 {
     struct router_call *call = CONTAINER(op, struct router_call, write);
@@ -68,6 +84,8 @@ static void keyed_on_written(struct replica_write *op, dkv_err err)
         keyed_answer_write(call);
     } else if (err == DKV_UNKNOWN) {
         router_fail(call, DKV_UNKNOWN, "the write is in the log, but was not seen to commit in time");
+    } else if (err == DKV_UNAVAILABLE && keyed_was_crowded_out(call)) {
+        keyed_fail_crowded(call);
     } else if (why != NULL) {
         struct reply reply = {.err = err, .detail = slice_str(why), .log_time = op->log_time};
         router_answer(call, &reply);

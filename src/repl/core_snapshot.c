@@ -28,8 +28,7 @@ bool core_may_snapshot(const struct core *c, uint64_t applied, struct core_snaps
 {
     uint64_t conf_index = c->raft.configuration_committed_index;
     uint64_t change = c->raft.configuration_uncommitted_index;
-    if (c->installing || applied <= c->snapshot.index || applied > c->raft.last_stored ||
-        guard_first(c, applied)) {
+    if (c->installing || applied <= c->snapshot.index || guard_first(c, applied)) {
         return false;
     }
     if (conf_index > applied || (change != 0 && change <= applied)) {

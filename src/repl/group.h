@@ -177,12 +177,14 @@ const struct entry *group_entry(const struct group *g, uint64_t index);
 dkv_err group_change(struct group *g, uint64_t now_ms, const struct members *members) MUST_CHECK;
 
 /* May the state as applied now become a snapshot? Then what to write into its head. False: nothing new was
- * applied since the last one, not all of it is stored here, or one is being installed. */
+ * applied since the last one, or one is being installed. Its entries need not be stored here yet: under steady
+ * writes they never are at a leader whose disk is the slowest. They will be when its mark is, which follows
+ * them in the journal. */
 bool group_may_snapshot(const struct group *g, struct group_snapshot *out);
 
-/* That snapshot and its mark are durable: forget the entries it stands for, but the last trailing ones, for
- * followers that are a little behind; group_status() says where the log begins then. file is at most
- * MESSAGE_FILE_MAX bytes. Ignored if a newer one was installed meanwhile. */
+/* That snapshot and its mark are durable, and group_durable() has heard of it: forget the entries it stands
+ * for, but the last trailing ones, for followers that are a little behind; group_status() says where the log
+ * begins then. file is at most MESSAGE_FILE_MAX bytes. Ignored if a newer one was installed meanwhile. */
 void group_snapshot_taken(struct group *g, uint64_t now_ms, const struct group_snapshot *s,
                           uint64_t trailing);
 
@@ -190,6 +192,9 @@ void group_snapshot_taken(struct group *g, uint64_t now_ms, const struct group_s
  * journal has it, and of what is left a follower gets a snapshot. A leader keeps what any member lacks. Only
  * behind what a new snapshot could stand for, so that one can always be taken. */
 void group_strip(struct group *g, uint64_t spare);
+
+/* As leader: the least that a follower has which answers and can go on from the log; UINT64_MAX: none. */
+uint64_t group_slowest(const struct group *g);
 
 /* A follower needs entries that were stripped: the owner is to take a snapshot. */
 bool group_lacks(const struct group *g);

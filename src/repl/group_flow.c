@@ -236,6 +236,20 @@ bool group_flow_next(struct group *g, struct message *m)
     return false;
 }
 
+uint64_t group_slowest(const struct group *g)
+{
+    uint64_t least = UINT64_MAX;
+    for (size_t i = 0; i < REPLICAS_MAX && g->peers[i].id != 0; i++) {
+        uint64_t id = g->peers[i].id;
+        uint64_t match = 0;
+        if (group_is_in_step(g, id) && core_match(g->core, id, &match) && match < least &&
+            match + 1 >= entrylog_whole_from(&g->log)) {
+            least = match;
+        }
+    }
+    return least;
+}
+
 bool group_lacks(const struct group *g)
 {
     bool lacks = g->needs_newer;

@@ -240,8 +240,11 @@ bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t 
     return true;
 }
 
-/* How many entries to keep in memory behind a snapshot; the journal keeps none of them. */
-static uint64_t take_trailing(const struct snapshots *s, struct replica *r)
+/* How many entries to keep in memory behind a snapshot; the journal keeps none of them. A few in any case;
+ * and, unless memory is short, what a follower is just catching up with, if that is much less than the file
+ * which it would have to fetch instead. */
+static uint64_t take_trailing(const struct snapshots *s, struct replica *r, uint64_t index,
+                              uint64_t file_bytes)
 {
     uint64_t most = s->node->config.trailing_entries;
     most = most == 0 ? SNAPSHOT_TRAILING_ENTRIES : most;
@@ -249,7 +252,11 @@ static uint64_t take_trailing(const struct snapshots *s, struct replica *r)
     uint64_t entries = status->last + 1 - status->whole;
     uint64_t average = entries == 0 ? 0 : group_log_bytes(replica_group(r)) / entries;
     uint64_t fit = average == 0 ? most : snapshots_trailing_bytes(s) / average;
-    return fit < most ? fit : most;
+    uint64_t few = fit < most ? fit : most;
+    uint64_t slowest = group_slowest(replica_group(r));
+    uint64_t wanted = slowest < index ? index - slowest + 1 : 0; /* its last one, too, for the term */
+    bool is_cheap = wanted * average <= file_bytes / 2 && s->node->memory < s->node->memory_max / 4 * 3;
+    return wanted > few && is_cheap ? wanted : few;
 }
 
 void take_tell(struct snapshots *s, struct replica *r, const struct group_snapshot *about,
@@ -259,7 +266,7 @@ void take_tell(struct snapshots *s, struct replica *r, const struct group_snapsh
     uint8_t file[SNAPSHOT_WORDS_BYTES];
     snapshot_words_encode(words, file);
     taken.file = slice_of(file, sizeof file);
-    replica_snapshot_taken(r, now_ms, &taken, take_trailing(s, r));
+    replica_snapshot_taken(r, now_ms, &taken, take_trailing(s, r, about->index, words->bytes));
 }
 
 void take_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)

@@ -20,6 +20,7 @@ static void host_make_disks(struct host *h)
     h->files = memdisk_new();
     ensure(h->disk != NULL);
     ensure(h->files != NULL);
+    memdisk_disk(h->disk)->page_bytes = 512; /* segments are small, too */
 }
 
 struct world *world_new(uint64_t seed, uint32_t nodes, uint32_t replicas, uint32_t shards)

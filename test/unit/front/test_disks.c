@@ -301,6 +301,106 @@ START_TEST(a_busy_shard_leaves_others_their_share_of_a_slow_disk)
 }
 END_TEST
 
+/* Put values that do not compress under so many keys, one after the other. */
+static void put_noise(uint32_t node, unsigned keys, size_t bytes)
+{
+    static uint64_t value[VALUE_BYTES_MAX / 8];
+    struct rng rng = {.state = world->now_ms};
+    for (unsigned i = 0; i < keys; i++) {
+        struct asked a;
+        char key[16];
+        snprintf(key, sizeof key, "k%u", i);
+        for (size_t k = 0; k < bytes / 8; k++) {
+            value[k] = rng_next(&rng);
+        }
+        struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(value, bytes)};
+        ask(world, node, &p, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+    }
+}
+
+static const struct group_status *status_at(uint32_t node)
+{
+    return replica_status(node_replica(world->hosts[node].node, SHARD));
+}
+
+/* Under steady writes it is so at every moment, and its journal would grow until the disk is full. */
+START_TEST(a_leader_whose_disk_is_behind_the_others_takes_snapshots)
+{
+    begin(3, 0);
+    uint32_t leader = world_leader(world, SHARD);
+    world->hosts[leader].write_ms = 100;
+    put_noise(leader, 3, 8);
+    uint64_t index = applied(leader);
+    ck_assert_uint_lt(status_at(leader)->stored, index);
+    node_snapshot_now(world->hosts[leader].node, SHARD);
+    node_turn(world->hosts[leader].node);
+    put_noise(leader, 1, 8);
+    pass_ms(world, 100 * (uint64_t)_i); /* the power goes at any point of it */
+    ck_assert(_i < 9 || status_at(leader)->snapshot >= index);
+    world_kill(world, leader, true);
+    world_start(world, leader);
+    pass_ms(world, 10000);
+    ck_assert_uint_eq(applied(leader), applied(leader % 3 + 1));
+}
+END_TEST
+
+START_TEST(the_journal_keeps_its_files_for_reuse_until_the_disk_is_full)
+{
+    world = world_new(11, 1, 1, 1);
+    world->floor.bytes = FLOOR;
+    world->segment_bytes = 1 << 20;
+    world->snapshot_bytes = 8 << 20;
+    world_start(world, 1);
+    pass_ms(world, 5000);
+    while (status_at(1)->snapshot == 0) {
+        put_noise(1, 1, 4096);
+    }
+    pass_ms(world, 2000);
+    ck_assert_uint_gt(world_disk_bytes(world->hosts[1].disk), 8 << 20);
+    leave_room(1, FLOOR - 1000);
+    pass_ms(world, 3000);
+    ck_assert_uint_le(world_disk_bytes(world->hosts[1].disk), 3 << 20);
+    ck_assert(node_disk_health(world->hosts[1].node) == DISK_WELL);
+}
+END_TEST
+
+START_TEST(a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with)
+{
+    world = running_large(3, SHARD);
+    uint32_t leader = world_leader(world, SHARD);
+    uint32_t slow = leader % 3 + 1;
+    put_noise(leader, 160, 256 << 10);
+    world->hosts[slow].write_ms = 2000;
+    put_noise(leader, 60, 256 << 10);
+    node_snapshot_now(world->hosts[leader].node, SHARD);
+    pass_ms(world, 1000);
+    ck_assert_uint_gt(status_at(leader)->snapshot, status_at(slow)->last + 20);
+    world->hosts[slow].write_ms = 0;
+    pass_ms(world, 5000);
+    ck_assert_uint_eq(applied(slow), applied(leader));
+    ck_assert_uint_eq(status_at(slow)->snapshot, 0);
+}
+END_TEST
+
+START_TEST(a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_leads)
+{
+    static char large[VALUE_BYTES_MAX + 1];
+    struct asked all[40];
+    memset(large, 'x', sizeof large - 1);
+    world = running_large(1, SHARD);
+    world->hosts[1].write_ms = 400;
+    for (size_t i = 0; i < 40; i++) {
+        all[i].done = true;
+        put_on(1, "k", large, &all[i]);
+    }
+    pass_ms(world, 5000);
+    ck_assert_int_eq(all[0].reply.err, DKV_OK);
+    ck_assert_int_eq(all[39].reply.err, DKV_UNAVAILABLE);
+    ck_assert_str_eq(all[39].detail, "the shard gets more writes than its replicas store in time");
+}
+END_TEST
+
 START_TEST(leaders_stay_where_every_disk_is_slow)
 {
     struct asked a;
@@ -363,6 +463,10 @@ Suite *disks_suite(void)
     tcase_add_test(t, leaders_leave_a_slow_disk_and_do_not_come_back_at_once);
     tcase_add_test(t, a_follower_with_a_slow_disk_is_sent_no_more_than_it_takes_and_catches_up);
     tcase_add_test(t, a_busy_shard_leaves_others_their_share_of_a_slow_disk);
+    tcase_add_loop_test(t, a_leader_whose_disk_is_behind_the_others_takes_snapshots, 0, 10);
+    tcase_add_test(t, the_journal_keeps_its_files_for_reuse_until_the_disk_is_full);
+    tcase_add_test(t, a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with);
+    tcase_add_test(t, a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_leads);
     tcase_add_test(t, leaders_stay_where_every_disk_is_slow);
     tcase_add_test(t, health_names_the_reason);
     suite_add_tcase(s, t);

@@ -69,8 +69,8 @@ bool cluster_snapshot(struct cluster *c, uint64_t id, uint64_t trailing)
 {
     struct cluster_node *node = &c->nodes[id];
     struct group_snapshot s;
-    if (!group_may_snapshot(node->group, &s)) {
-        return false;
+    if (!group_may_snapshot(node->group, &s) || s.index > group_settled(node->group)->stored) {
+        return false; /* here no mark waits for the entries before it */
     }
     ck_assert_uint_eq(s.index, node->applied);
     node->snapshot_state = node->state;

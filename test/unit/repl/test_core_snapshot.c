@@ -243,8 +243,9 @@ START_TEST(a_snapshot_is_taken_only_of_what_is_new_stored_and_applied)
     follow_to_five(&b, 0);
     struct entry more[] = {command(2)};
     receive(&b, 1, 2, append(5, 2, 6, more, 1));
-    ck_assert(!core_may_snapshot(b.core, 6, &s)); /* not stored */
-    ck_assert(!core_may_snapshot(b.core, 1, &s)); /* entry 1 alone */
+    ck_assert(core_may_snapshot(b.core, 6, &s));
+    ck_assert(!core_snapshot_taken(b.core, b.now, &s, 0)); /* not stored */
+    ck_assert(!core_may_snapshot(b.core, 1, &s));          /* entry 1 alone */
     ck_assert(core_may_snapshot(b.core, 4, &old));
     ck_assert(core_may_snapshot(b.core, 5, &s));
     ck_assert(s.index == 5 && s.term == 2 && s.conf_index == 1 && s.members.n == 3);
