@@ -2,6 +2,7 @@
 #
 #   chaos_flags "$@"      COUNT, --bin DIR and --help, which prints the comment at the top of the script
 #   chaos_begin           after cluster_start: clients begin to work on the cluster and write down what they see
+#   chaos_ballast         beside them large values are written, so that faults meet snapshots and reused segments
 #   hurt NAME [WORDS]     from now on what goes wrong is called so: before it is done
 #   healed                and from now on it is over
 #   chaos_end             every shard takes writes again, nothing acknowledged is missing, no promise was broken, all
@@ -11,6 +12,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154  # variables are for the scripts that source this
 source "$(dirname "${BASH_SOURCE[0]}")/cluster.sh"
 NODE_FLAGS=(--drift-check 1s --snapshot-bytes 4M)
+BALLAST=
 
 chaos_flags() { # [COUNT] [--bin DIR]
     script_flags '' "$@"
@@ -26,6 +28,18 @@ chaos_begin() {
     OTHERS+=("$CHAOS")
 }
 
+# The clients alone would take a minute to fill one segment of the journal.
+chaos_ballast() {
+    local name
+    "$BIN/dkvctl" -e "$ENDPOINTS" -q bench --op put --clients 3 --keys 64 --value-size 32768 --rate 300 --seconds 86400 \
+        >"$DIR/ballast.log" 2>&1 </dev/null &
+    BALLAST=$!
+    OTHERS+=("$BALLAST")
+    for name in "${NAMES[@]}"; do
+        wait_until 60 "a snapshot on $name" grep -q event=snapshot_taken "$DIR/$name.log"
+    done
+}
+
 chaos_tell() {
     kill -0 "$CHAOS" 2>/dev/null || fail "the clients have ended"
     printf '%s\n' "$*" >&"$CHAOS_IN"
@@ -36,6 +50,10 @@ healed() { chaos_tell heal; }
 
 chaos_end() {
     local code=0 name
+    if [[ -n $BALLAST ]]; then
+        kill -INT "$BALLAST" || fail "the ballast has ended: $(<"$DIR/ballast.log")"
+        wait "$BALLAST" || true # interrupted, and some of its puts have met a fault
+    fi
     chaos_tell end # nodes hold the pipe, too: closing it would not end it
     wait "$CHAOS" || code=$?
     [[ $code == 0 ]] || keep_and_leave "$code"
