@@ -417,7 +417,8 @@ void group_strip(struct group *g, uint64_t spare)
     core_status(g->core, &status);
     if (status.state == CORE_LEADER) {
         uint64_t common = group_common(g);
-        to = to < common ? to : common;
+        uint64_t before = common > 0 ? common - 1 : 0; /* its term has to outlive the next snapshot */
+        to = to < before ? to : before;
     }
     if (to > g->log.stripped) {
         entrylog_strip(&g->log, to);

@@ -1,6 +1,7 @@
 /* saved.c - see saved.h. */
 #include "shard/saved.h"
 
+#include "base/limits.h"
 #include "base/mem.h"
 
 /* Keep the first n entries. */
@@ -70,6 +71,27 @@ static dkv_err saved_on_vote(void *ctx, uint32_t group, uint64_t term, uint64_t 
     return DKV_OK;
 }
 
+/* Of the entries before that index keep the last few, for followers a little behind. The journal may have far
+ * more of them than a node ever had in memory, in files that it keeps for reuse. */
+static void saved_forget(struct saved *s, uint64_t index)
+{
+    if (index <= s->first || index - s->first >= s->n) {
+        return;
+    }
+    size_t gone = index - s->first;
+    size_t bytes = 0;
+    for (size_t kept = 0; gone > 0 && kept < SNAPSHOT_TRAILING_ENTRIES && bytes < SNAPSHOT_TRAILING_BYTES;
+         kept++) {
+        bytes += s->entries[--gone].data.len;
+    }
+    for (size_t i = 0; i < gone; i++) {
+        mem_free((void *)(uintptr_t)s->entries[i].data.data);
+    }
+    s->first += gone;
+    s->n -= gone;
+    memmove(s->entries, s->entries + gone, s->n * sizeof *s->entries);
+}
+
 static dkv_err saved_on_mark(void *ctx, uint32_t group, const struct journal_mark *mark)
 {
     const struct saved_groups *g = ctx;
@@ -83,6 +105,7 @@ static dkv_err saved_on_mark(void *ctx, uint32_t group, const struct journal_mar
     if (mark->anew) {
         saved_keep(s, 0);
     }
+    saved_forget(s, mark->index);
     s->mark = *mark;
     return DKV_OK;
 }

@@ -256,7 +256,8 @@ static uint64_t take_trailing(const struct snapshots *s, struct replica *r, uint
     uint64_t slowest = group_slowest(replica_group(r));
     uint64_t wanted = slowest < index ? index - slowest + 1 : 0; /* its last one, too, for the term */
     bool is_cheap = wanted * average <= file_bytes / 2 && s->node->memory < s->node->memory_max / 4 * 3;
-    return wanted > few && is_cheap ? wanted : few;
+    bool can_go = status->applied > index; /* else neither group_strip() nor a snapshot could free it */
+    return wanted > few && is_cheap && can_go ? wanted : few;
 }
 
 void take_tell(struct snapshots *s, struct replica *r, const struct group_snapshot *about,

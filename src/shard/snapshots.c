@@ -105,6 +105,22 @@ void snapshots_bury(struct snapshots *s, struct image *image)
     }
 }
 
+/* What the journal may hold back. A state of few keys can have much else in it: without the files' bytes each
+ * would be written again for a little log, and a follower that fetches one would find the log behind it gone
+ * each time. */
+static uint64_t snapshots_hold(const struct snapshots *s)
+{
+    const struct node *n = s->node;
+    uint64_t states = 0;
+    for (uint32_t i = 0; i < n->seat_count; i++) {
+        struct state *state = n->seats[i].replica == NULL ? NULL : replica_state(n->seats[i].replica);
+        uint64_t file = s->marked[n->seats[i].shard].words.bytes;
+        uint64_t bytes = state == NULL ? 0 : state_bytes(state);
+        states += bytes > file ? bytes : file;
+    }
+    return s->hold_bytes > states / 2 ? s->hold_bytes : states / 2;
+}
+
 void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapfile_id *id,
                     const struct snapshot_words *words)
 {
@@ -116,17 +132,25 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
     }
     *m = (struct snapshot_marked){.id = *id, .words = *words};
     s->retry_ms = 0;
+    bool reuses = s->reuses && node_disk_health(s->node) != DISK_FULL;
+    journal_set_reserve(s->node->journal, reuses ? snapshots_hold(s) : 0);
     journal_release(s->node->journal, id->group, id->index);
     if (tap != NULL) {
         tap->snapshot(tap->ctx, id->group, replica_self(r), id->index);
     }
 }
 
+static void snapshots_end_reuse(struct snapshots *s)
+{
+    s->reuses = false;
+    if (!s->closing) { /* a job may outlive the journal */
+        journal_set_reserve(s->node->journal, 0);
+    }
+}
+
 void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 {
-    if (!s->closing) {                            /* a job may outlive the journal */
-        journal_set_reserve(s->node->journal, 0); /* it may be room that was missing */
-    }
+    snapshots_end_reuse(s); /* it may be room that was missing */
     s->retry_ms = s->retry_ms == 0 ? SNAPSHOT_RETRY_MS : s->retry_ms * 2;
     s->retry_ms = s->retry_ms < SNAPSHOT_RETRY_MS_MAX ? s->retry_ms : SNAPSHOT_RETRY_MS_MAX;
     s->look_ms = now_ms + s->retry_ms;
@@ -302,7 +326,7 @@ void snapshots_ask(struct snapshots *s, uint32_t group)
 
 void snapshots_ask_all(struct snapshots *s)
 {
-    journal_set_reserve(s->node->journal, 0); /* whoever asks expects the journal to shrink */
+    snapshots_end_reuse(s); /* whoever asks expects the journal to shrink */
     for (uint32_t i = 0; i < s->groups; i++) {
         snapshots_ask(s, i);
     }
@@ -410,21 +434,6 @@ static uint64_t snapshots_held(const struct snapshots *s)
     return held > segment ? held - segment : 0;
 }
 
-/* What it may. A state of few keys can have much else in it: without the files' bytes each would be written
- * again for a little log, and a follower that fetches one would find the log behind it gone each time. */
-static uint64_t snapshots_hold(const struct snapshots *s)
-{
-    const struct node *n = s->node;
-    uint64_t states = 0;
-    for (uint32_t i = 0; i < n->seat_count; i++) {
-        struct state *state = n->seats[i].replica == NULL ? NULL : replica_state(n->seats[i].replica);
-        uint64_t file = s->marked[n->seats[i].shard].words.bytes;
-        uint64_t bytes = state == NULL ? 0 : state_bytes(state);
-        states += bytes > file ? bytes : file;
-    }
-    return s->hold_bytes > states / 2 ? s->hold_bytes : states / 2;
-}
-
 bool snapshots_are_urgent(const struct snapshots *s)
 {
     uint64_t held = snapshots_held(s);
@@ -462,8 +471,7 @@ static void snapshots_take_pinning(struct snapshots *s, uint64_t now_ms)
     unsigned over = snapshots_over(s);
     if (over > 0 && journal_pinned_by(s->node->journal, &group) &&
         (over == 2 || !serve_has(s, group, now_ms))) {
-        bool has_room = node_disk_health(s->node) != DISK_FULL && s->retry_ms == 0;
-        journal_set_reserve(s->node->journal, has_room ? snapshots_hold(s) : 0);
+        s->reuses = true;
         if (snapshots_try(s, group, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms)) {
             return;
         }

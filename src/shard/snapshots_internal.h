@@ -160,6 +160,7 @@ struct snapshots {
     struct disk *disk;
     struct jobs *jobs;
     uint64_t hold_bytes;
+    bool reuses;                    /* the journal has grown to that: it keeps its files for the next time */
     uint32_t groups;                /* length of the arrays: ids are below */
     struct snapshot_marked *marked; /* by group */
     uint32_t *asked;                /* by group: the pace of the one that was asked for; 0: none was */

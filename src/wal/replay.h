@@ -19,8 +19,8 @@
  *
  * The first segment may have any generation and begin with any batch, if a floor, in a header or a record,
  * was seen that says so: it is not below a floor, then nothing that is needed is missing. Segments below the
- * highest floor are there if a crash came before their files had another use. They are read like all others:
- * what is needed of them comes again later. */
+ * highest floor are there until their files have another use. They are read like all others, and damage in
+ * them counts: what is needed of them comes again later. */
 #ifndef DKV_WAL_REPLAY_H
 #define DKV_WAL_REPLAY_H
 

@@ -374,7 +374,10 @@ START_TEST(a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with)
     world->hosts[slow].write_ms = 2000;
     put_noise(leader, 60, 256 << 10);
     node_snapshot_now(world->hosts[leader].node, SHARD);
-    pass_ms(world, 1000);
+    for (int i = 0; i < 100; i++) {
+        put_noise(leader, 1, 8);
+        pass_ms(world, 5);
+    }
     ck_assert_uint_gt(status_at(leader)->snapshot, status_at(slow)->last + 20);
     world->hosts[slow].write_ms = 0;
     pass_ms(world, 5000);

@@ -150,6 +150,23 @@ START_TEST(records_survive_every_failed_allocation)
 }
 END_TEST
 
+START_TEST(of_what_a_snapshot_stands_for_only_the_end_stays_in_memory)
+{
+    struct saved s = {0};
+    for (unsigned i = 1; i <= 3000; i++) {
+        char word[16];
+        snprintf(word, sizeof word, "e%u.1", i);
+        ck_assert_int_eq(put_all(&s, word), DKV_OK);
+    }
+    ck_assert_int_eq(put_all(&s, "m2024 e3001.1"), DKV_OK);
+    ck_assert_uint_eq(s.first, 1000);
+    ck_assert_uint_eq(s.n, 2002);
+    ck_assert(slice_eq(s.entries[0].data, slice_str("e1000.1")));
+    ck_assert(slice_eq(s.entries[2001].data, slice_str("e3001.1")));
+    saved_fini(&s);
+}
+END_TEST
+
 Suite *saved_suite(void)
 {
     Suite *s = suite_create("saved");
@@ -158,6 +175,7 @@ Suite *saved_suite(void)
                         sizeof cases / sizeof cases[0]);
     tcase_add_test(t, a_group_starts_with_what_is_left);
     tcase_add_test(t, records_survive_every_failed_allocation);
+    tcase_add_test(t, of_what_a_snapshot_stands_for_only_the_end_stays_in_memory);
     suite_add_tcase(s, t);
     return s;
 }
