@@ -128,10 +128,10 @@ dkv_err core_change(struct core *c, uint64_t now_ms, const struct members *membe
 /* Hand over; to 0: whoever is most caught up. DKV_NOT_LEADER (or already handing over), DKV_NOT_FOUND. */
 dkv_err core_transfer(struct core *c, uint64_t now_ms, uint64_t to) MUST_CHECK;
 
-/* May the state with all entries up to applied become a snapshot? Then its head. They need not be stored yet. */
+/* May the state with all entries up to applied, stored or not, become a snapshot? Then its head. */
 bool core_may_snapshot(const struct core *c, uint64_t applied, struct core_snapshot *out);
 
-/* That snapshot is durable, and its entries were reported stored: calls on_forget. False: of no use any more. */
+/* That snapshot is durable, its entries reported stored: calls on_forget. False: of no use any more. */
 bool core_snapshot_taken(struct core *c, uint64_t now_ms, const struct core_snapshot *s, uint64_t trailing);
 
 /* Would this SNAPSHOT message be installed? */

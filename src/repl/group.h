@@ -177,7 +177,7 @@ const struct entry *group_entry(const struct group *g, uint64_t index);
 dkv_err group_change(struct group *g, uint64_t now_ms, const struct members *members) MUST_CHECK;
 
 /* May the state as applied now become a snapshot? Then what to write into its head. False: nothing new was
- * applied since the last one, or one is being installed. Its entries need not be stored here yet: under steady
+ * applied since the last one, or one is being installed. Its entries need not be stored yet: under steady
  * writes they never are at a leader whose disk is the slowest. They will be when its mark is, which follows
  * them in the journal. */
 bool group_may_snapshot(const struct group *g, struct group_snapshot *out);

@@ -139,7 +139,7 @@ struct journal_stats {
 };
 const struct journal_stats *journal_stats(const struct journal *j);
 
-/* The journal is expected to grow to so many bytes of complete segments again, rounded up to whole ones: files
+/* The journal is likely to grow to so many bytes of complete segments again, rounded up to whole ones: files
  * that were let go stay up to there, as by PostgreSQL's min_wal_size. A new one would have to be filled with
  * zeroes first, so each byte of log would be written twice. At first 0. */
 void journal_set_reserve(struct journal *j, uint64_t bytes);
