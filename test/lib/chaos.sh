@@ -49,10 +49,11 @@ hurt() { chaos_tell "$*"; }
 healed() { chaos_tell heal; }
 
 chaos_end() {
-    local code=0 name
+    local code=0 ballast=0 name
     if [[ -n $BALLAST ]]; then
         kill -INT "$BALLAST" || fail "the ballast has ended: $(<"$DIR/ballast.log")"
-        wait "$BALLAST" || true # interrupted, and some of its puts have met a fault
+        wait "$BALLAST" || ballast=$?
+        [[ $ballast == 6 ]] || fail "the ballast left with $ballast, not as interrupted: $(<"$DIR/ballast.log")"
     fi
     chaos_tell end # nodes hold the pipe, too: closing it would not end it
     wait "$CHAOS" || code=$?
