@@ -68,14 +68,6 @@ static bool keyed_was_crowded_out(const struct router_call *call)
            replica_status(r)->ready && !replica_status(r)->transferring;
 }
 
-static void keyed_fail_crowded(struct router_call *call)
-{
-    struct buf why = {0};
-    buf_put_text(&why, "the shard gets more writes than its replicas store in time");
-    explain_missing(router_node(call->router), call->shard, &why);
-    admit_refuse(call, DKV_UNAVAILABLE, &why);
-}
-
 static void keyed_on_written(struct replica_write *op, dkv_err err)
 {
     struct router_call *call = CONTAINER(op, struct router_call, write);
@@ -85,7 +77,7 @@ static void keyed_on_written(struct replica_write *op, dkv_err err)
     } else if (err == DKV_UNKNOWN) {
         router_fail(call, DKV_UNKNOWN, "the write is in the log, but was not seen to commit in time");
     } else if (err == DKV_UNAVAILABLE && keyed_was_crowded_out(call)) {
-        keyed_fail_crowded(call);
+        router_fail_unavailable(call, "the shard gets more writes than its replicas store in time");
     } else if (why != NULL) {
         struct reply reply = {.err = err, .detail = slice_str(why), .log_time = op->log_time};
         router_answer(call, &reply);

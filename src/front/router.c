@@ -148,12 +148,17 @@ void router_take_turn(struct router_call *call, void (*go)(struct router_call *c
     list_push(looks ? &r->looks : &r->pages, &call->link);
 }
 
-static void router_fail_leaderless(struct router_call *call)
+void router_fail_unavailable(struct router_call *call, const char *what)
 {
     struct buf why = {0};
-    buf_put_text(&why, "the shard has no leader that can be reached");
+    buf_put_text(&why, what);
     explain_missing(call->router->config.node, call->shard, &why);
     admit_refuse(call, DKV_UNAVAILABLE, &why);
+}
+
+static void router_fail_leaderless(struct router_call *call)
+{
+    router_fail_unavailable(call, "the shard has no leader that can be reached");
 }
 
 void router_wait(struct router_call *call)

@@ -56,6 +56,9 @@ void router_enter(struct router_call *call, enum router_stage stage);
 /* go makes the answer, which takes long: soon, when it is this call's turn. Others are served in between. */
 void router_take_turn(struct router_call *call, void (*go)(struct router_call *call));
 
+/* Not applied, for good: the answer says what, and which of the shard's nodes are missing. */
+void router_fail_unavailable(struct router_call *call, const char *what);
+
 /* Not applied, so far: look again soon, unless patience is at its end. */
 void router_wait(struct router_call *call);
 
