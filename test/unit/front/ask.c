@@ -59,6 +59,7 @@ static struct world *running_with(uint32_t nodes, uint32_t shards, uint64_t segm
         w->appends_bytes = LINK_APPENDS_BYTES;
         w->snapshot_bytes = SNAPSHOT_BYTES;
         w->trailing_entries = 0;
+        w->piece_bytes = 0;
     }
     for (uint32_t i = 1; i <= nodes; i++) {
         world_start(w, i);

@@ -365,6 +365,49 @@ START_TEST(the_journal_keeps_its_files_for_reuse_until_the_disk_is_full)
 }
 END_TEST
 
+START_TEST(the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks)
+{
+    struct asked a;
+    world = world_new(11, 1, 1, 1);
+    world->segment_bytes = 1 << 20;
+    world->snapshot_bytes = 2 << 20;
+    world_start(world, 1);
+    pass_ms(world, 5000);
+    put_noise(1, 320, 128 << 10);
+    put_noise(1, 320, 128 << 10);
+    pass_ms(world, 2000);
+    ck_assert_uint_gt(world_disk_bytes(world->hosts[1].disk), 20 << 20);
+    struct request d = {.op = OP_DELETE_PREFIX, .key = slice_str("k"), .shard = SHARD};
+    do {
+        ask(world, 1, &d, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+    } while (a.reply.more);
+    node_snapshot_now(world->hosts[1].node, SHARD);
+    pass_ms(world, 3000);
+    ck_assert_uint_le(world_disk_bytes(world->hosts[1].disk), 6 << 20);
+}
+END_TEST
+
+/* Nothing would ever free it: only what is applied later makes a shard strip its log or take a snapshot. */
+START_TEST(the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory)
+{
+    world = running_large(3, SHARD);
+    uint32_t leader = world_leader(world, SHARD);
+    uint32_t slow = leader % 3 + 1;
+    put_noise(leader, 160, 256 << 10);
+    world->hosts[slow].write_ms = 2000;
+    put_noise(leader, 60, 256 << 10);
+    node_snapshot_now(world->hosts[leader].node, SHARD);
+    pass_ms(world, 1000);
+    ck_assert_uint_eq(status_at(leader)->snapshot, applied(leader));
+    world->hosts[slow].write_ms = 0;
+    pass_ms(world, 10000);
+    ck_assert_uint_eq(applied(slow), applied(leader));
+    struct group *g = replica_group(node_replica(world->hosts[leader].node, SHARD));
+    ck_assert_uint_le(group_log_bytes(g), SNAPSHOT_TRAILING_BYTES + (256 << 10));
+}
+END_TEST
+
 START_TEST(a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with)
 {
     world = running_large(3, SHARD);
@@ -468,6 +511,8 @@ Suite *disks_suite(void)
     tcase_add_test(t, a_busy_shard_leaves_others_their_share_of_a_slow_disk);
     tcase_add_loop_test(t, a_leader_whose_disk_is_behind_the_others_takes_snapshots, 0, 10);
     tcase_add_test(t, the_journal_keeps_its_files_for_reuse_until_the_disk_is_full);
+    tcase_add_test(t, the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks);
+    tcase_add_test(t, the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory);
     tcase_add_test(t, a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with);
     tcase_add_test(t, a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_leads);
     tcase_add_test(t, leaders_stay_where_every_disk_is_slow);

@@ -103,6 +103,28 @@ START_TEST(what_was_stripped_reaches_a_member_as_a_snapshot)
 }
 END_TEST
 
+/* An append to it names the term of the last entry that it has. */
+START_TEST(a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot)
+{
+    struct cluster *c = cluster_new(3);
+    uint64_t leader = cluster_elect(c);
+    uint64_t away = follower_of(leader);
+    ck_assert_int_eq(cluster_propose(c, leader, "before", 50), DKV_OK);
+    cluster_run(c, 200);
+    c->nodes[away].cut = true;
+    ck_assert_int_eq(cluster_propose(c, leader, "meanwhile", 50), DKV_OK);
+    cluster_run(c, 200);
+    group_strip(c->nodes[leader].group, 10);
+    ck_assert(cluster_snapshot(c, leader, 1000));
+    ck_assert_uint_gt(status_of(c, leader).first, 1);
+    c->nodes[away].cut = false;
+    cluster_run(c, 1000);
+    check_alike(c, away, leader);
+    ck_assert_uint_eq(c->nodes[away].installed, 0);
+    cluster_free(c);
+}
+END_TEST
+
 START_TEST(a_replica_starts_again_from_its_snapshot)
 {
     struct cluster *c = cluster_new(3);
@@ -503,6 +525,7 @@ Suite *group_snapshot_suite(void)
     tcase_set_timeout(t, 30);
     tcase_add_test(t, a_member_left_behind_by_the_log_catches_up_with_a_snapshot);
     tcase_add_test(t, what_was_stripped_reaches_a_member_as_a_snapshot);
+    tcase_add_test(t, a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot);
     tcase_add_test(t, a_replica_starts_again_from_its_snapshot);
     tcase_add_test(t, an_installed_snapshot_counts_when_it_is_durable);
     tcase_add_test(t, while_a_member_fetches_it_is_offered_one_snapshot_a_heartbeat);
