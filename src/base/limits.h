@@ -113,7 +113,9 @@
 #define SNAPSHOT_TRAILING_SHARE     16u        /* nor those of all groups more than this part of the memory */
 #define LOG_SPARE_ENTRIES           4096u /* applied, yet whole in memory, for followers that come back, */
 #define LOG_SPARE_SHARE             16u   /* and never less than this part of the state */
-#define SNAPSHOT_JOB_BYTES          (4u << 20)   /* written by one job */
+#define SNAPSHOT_JOB_BYTES          (4u << 20)  /* written by one job, */
+#define SNAPSHOT_URGENT_JOB_BYTES   (16u << 20) /* or while the journal holds back far too much */
+#define SNAPSHOT_TAKES_MAX          8u /* under way then: one is being written, the others are ending */
 #define SNAPSHOT_TAKE_BYTES_PER_MS  (128u << 10) /* written no faster, for the journal's sake, */
 #define SNAPSHOT_CALM_BYTES_PER_MS  (1u << 10)   /* nor slower, whatever a backup asks for */
 #define SNAPSHOT_PIECE_BYTES        (512u << 10) /* of one answer to a follower that fetches */

@@ -39,7 +39,7 @@ static void doubt_begin(struct drift *d, struct replica *r)
     d->leave_ms = 0;
     d->withdrawn = false;
     replica_set_doubt(r, true);
-    take_cancel(&d->all->node->snapshots->take, d->group);
+    take_cancel(d->all->node->snapshots, d->group);
 }
 
 void drift_doubt(struct drift *d, struct replica *r, uint64_t verdict_index)
@@ -205,13 +205,12 @@ void drift_on_rebuild(struct drifts *all, uint32_t from, struct slice body)
     if (r == NULL || !node_hosts(n, from, plea.group, plea.replica) || !drift_is_sound(d)) {
         return;
     }
-    const struct take *t = &n->snapshots->take;
     const struct group_status *s = replica_status(r);
     if (s->snapshot >= plea.least) {
         doubt_offer(n, r, from, plea.replica);
     } else if (s->applied < plea.least && s->ready) {
         drift_propose(d, COMMAND_HASH, node_now(n)); /* nothing was written since: any entry will do */
-    } else if (s->applied >= plea.least && (take_is_idle(t) || t->id.group != plea.group)) {
+    } else if (s->applied >= plea.least && !take_has(n->snapshots, plea.group)) {
         node_snapshot_now(n, plea.group);
     }
 }

@@ -243,9 +243,8 @@ void fetch_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
 static void fetch_whole(struct snapshots *s)
 {
     struct fetch *f = &s->fetch;
-    take_cancel(&s->take, f->id.group);
-    if ((!take_is_idle(&s->take) && s->take.id.group == f->id.group) ||
-        !drift_lets_go(s->node->drifts, f->id.group)) {
+    take_cancel(s, f->id.group);
+    if (take_has(s, f->id.group) || !drift_lets_go(s->node->drifts, f->id.group)) {
         return; /* fetch_turn comes here again */
     }
     if (!fetch_is_wanted(f) || s->marked[f->id.group].id.index >= f->id.index) {
@@ -405,7 +404,7 @@ static void fetch_begin(struct snapshots *s, struct replica *r, uint32_t from, c
     }
     log_info("event=snapshot_fetch shard=%u index=%llu bytes=%llu from=%u", f->id.group,
              (unsigned long long)f->id.index, (unsigned long long)words.bytes, from);
-    take_cancel(&s->take, f->id.group);
+    take_cancel(s, f->id.group);
     fetch_move(f, FETCH_CREATING);
     snapshots_submit(s, &f->job, fetch_create_work, fetch_on_created);
 }

@@ -3,17 +3,19 @@
  * Happy path, in steps:
  *   1. take_begin         the loop opens a view of the state and a writer over it
  *   2. take_write_work    jobs pull blocks out of the writer and append them to a temporary file, one after
- *                         the other and no faster than the pace; behind the last one the view is closed,
- *                         slice by slice, by the loop
- *   3. take_publish_work  a job makes the file durable and gives it its name
- *   4. take_on_published  the loop puts the mark into the journal
- *   5. take_durable       the mark is on disk: the group forgets, the journal lets go, the older file is
+ *                         the other and no faster than the pace; the last one makes the file durable and
+ *                         gives it its name
+ *   3. take_on_published  the loop puts the mark into the journal, and closes the view, slice by slice
+ *   4. take_durable       the mark is on disk: the group forgets, the journal lets go, the older file is
  *                         removed
  *
- * What can go wrong: (2, 3) a write or sync fails or there is no space: whatever was written is removed and
+ * Each step takes a turn of the loop or several, and under overload turns are long. So only step 2 is for one
+ * snapshot at a time: the next may be written while those before it are ending.
+ *
+ * What can go wrong: (2) a write or sync fails or there is no space: whatever was written is removed and
  * never trusted, not even published (a rename may stand though its sync failed), and another attempt follows
- * after a pause; (2 to 4) the replica goes or takes over a newer snapshot: the same, without the pause; (5)
- * the process ends before: the next start removes the file, because no mark names it. */
+ * after a pause; (2) the replica goes or takes over a newer snapshot: the same, without the pause; (3, 4) the
+ * process ends before: the next start removes the file, because no mark names it. */
 #include "shard/snapshots_internal.h"
 
 #include "base/log.h"
@@ -22,9 +24,8 @@ static void take_move(struct take *t, enum take_state to)
 {
     static const unsigned next[TAKE_STATES] = {
         [TAKE_IDLE] = BIT(TAKE_WRITING),
-        [TAKE_WRITING] = BIT(TAKE_PAUSING) | BIT(TAKE_PUBLISHING) | BIT(TAKE_UNDOING),
+        [TAKE_WRITING] = BIT(TAKE_PAUSING) | BIT(TAKE_MARKING) | BIT(TAKE_UNDOING),
         [TAKE_PAUSING] = BIT(TAKE_WRITING) | BIT(TAKE_UNDOING),
-        [TAKE_PUBLISHING] = BIT(TAKE_MARKING) | BIT(TAKE_UNDOING),
         [TAKE_MARKING] = BIT(TAKE_IDLE),
         [TAKE_UNDOING] = BIT(TAKE_IDLE),
     };
@@ -32,9 +33,42 @@ static void take_move(struct take *t, enum take_state to)
     t->state = to;
 }
 
-bool take_is_idle(const struct take *t)
+static bool take_is_over(const struct take *t)
 {
     return t->state == TAKE_IDLE && t->view == NULL;
+}
+
+bool take_is_idle(const struct snapshots *s)
+{
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        if (!take_is_over(&s->takes[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool take_has_room(const struct snapshots *s)
+{
+    bool has_place = false;
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        const struct take *t = &s->takes[i];
+        if (t->state != TAKE_IDLE && t->state != TAKE_MARKING) {
+            return false;
+        }
+        has_place = has_place || take_is_over(t);
+    }
+    return has_place;
+}
+
+bool take_has(const struct snapshots *s, uint32_t group)
+{
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        if (!take_is_over(&s->takes[i]) && s->takes[i].id.group == group) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static struct take *take_of(struct snapshot_job *j)
@@ -69,9 +103,8 @@ static void take_on_undone(struct snapshot_job *j)
     take_move(t, TAKE_IDLE);
 }
 
-static void take_undo(struct snapshots *s)
+static void take_undo(struct snapshots *s, struct take *t)
 {
-    struct take *t = &s->take;
     if (t->err != DKV_OK) {
         s->stats.failed++;
         log_warn("event=snapshot_failed shard=%u index=%llu err=\"%s\"", t->id.group,
@@ -90,7 +123,7 @@ static void take_undo(struct snapshots *s)
 static dkv_err take_write_some(struct take *t)
 {
     dkv_err err = DKV_OK;
-    while (err == DKV_OK && !t->written && t->job_bytes < SNAPSHOT_JOB_BYTES) {
+    while (err == DKV_OK && !t->written && t->job_bytes < t->job_bytes_max) {
         buf_reset(&t->block);
         err = snapshot_write(t->writer, &t->block, &t->written);
         err = err == DKV_OK ? snapfile_append(&t->file, buf_slice(&t->block)) : err;
@@ -108,41 +141,38 @@ static void take_write_work(struct job *job)
     if (t->err == DKV_OK) {
         t->err = take_write_some(t);
     }
-}
-
-static void take_publish_work(struct job *job)
-{
-    struct take *t = take_of(CONTAINER(job, struct snapshot_job, job));
-    t->words = (struct snapshot_words){.bytes = t->file.bytes, .hash = t->file.hash};
-    t->err = snapfile_publish(&t->file);
-}
-
-static void take_on_published(struct snapshot_job *j)
-{
-    struct take *t = take_of(j);
-    struct snapshots *s = j->owner;
-    if (t->err != DKV_OK || t->replica == NULL) {
-        take_undo(s);
-        return;
+    if (t->err == DKV_OK && t->written) {
+        t->words = (struct snapshot_words){.bytes = t->file.bytes, .hash = t->file.hash};
+        t->err = snapfile_publish(&t->file);
     }
+}
+
+static void take_on_published(struct snapshots *s, struct take *t)
+{
     struct journal_mark mark = {.index = t->id.index, .term = t->id.term};
     t->batch = journal_put_mark(s->node->journal, t->id.group, &mark);
     buf_fini(&t->block);
+    take_end_view(t);
     take_move(t, TAKE_MARKING);
 }
 
 static void take_on_written(struct snapshot_job *j);
 
-/* The next job, as soon as the pace allows it. */
-static void take_go_on(struct snapshots *s, uint64_t now_ms)
+static void take_write(struct snapshots *s, struct take *t, uint64_t now_ms)
 {
-    struct take *t = &s->take;
+    t->write_ms = now_ms + SNAPSHOT_JOB_BYTES / t->pace;
+    t->job_bytes_max = snapshots_are_urgent(s) ? SNAPSHOT_URGENT_JOB_BYTES : SNAPSHOT_JOB_BYTES;
+    take_move(t, TAKE_WRITING);
+    snapshots_submit(s, &t->job, take_write_work, take_on_written);
+}
+
+/* The next job, as soon as the pace allows it. */
+static void take_go_on(struct snapshots *s, struct take *t, uint64_t now_ms)
+{
     if (t->state == TAKE_PAUSING && t->replica == NULL) {
-        take_undo(s);
+        take_undo(s, t);
     } else if (t->state == TAKE_PAUSING && (now_ms >= t->write_ms || snapshots_are_urgent(s))) {
-        t->write_ms = now_ms + SNAPSHOT_JOB_BYTES / t->pace;
-        take_move(t, TAKE_WRITING);
-        snapshots_submit(s, &t->job, take_write_work, take_on_written);
+        take_write(s, t, now_ms);
     }
 }
 
@@ -153,43 +183,65 @@ static void take_on_written(struct snapshot_job *j)
     s->stats.written += t->job_bytes;
     t->job_bytes = 0;
     if (t->err != DKV_OK || t->replica == NULL) {
-        take_undo(s);
-    } else if (!t->written) {
-        take_move(t, TAKE_PAUSING);
-        take_go_on(s, node_now(s->node));
+        take_undo(s, t);
+    } else if (t->written) {
+        take_on_published(s, t);
     } else {
-        take_end_view(t);
-        take_move(t, TAKE_PUBLISHING);
-        snapshots_submit(s, &t->job, take_publish_work, take_on_published);
+        take_move(t, TAKE_PAUSING);
+        take_go_on(s, t, node_now(s->node));
     }
 }
 
 void take_turn(struct snapshots *s, uint64_t now_ms)
 {
-    struct take *t = &s->take;
-    take_go_on(s, now_ms);
-    if (t->view != NULL && t->view_ended && state_view_close(t->view)) {
-        t->view = NULL;
-        t->view_ended = false;
-        snapshots_bury(s, &t->orphan);
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        struct take *t = &s->takes[i];
+        take_go_on(s, t, now_ms);
+        if (t->view != NULL && t->view_ended && state_view_close(t->view)) {
+            t->view = NULL;
+            t->view_ended = false;
+            snapshots_bury(s, &t->orphan);
+        }
     }
 }
 
-uint64_t take_deadline(const struct take *t)
+uint64_t take_deadline(const struct snapshots *s)
 {
-    if (t->view != NULL && t->view_ended) {
-        return 0;
+    uint64_t at = UINT64_MAX;
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        const struct take *t = &s->takes[i];
+        if (t->view != NULL && t->view_ended) {
+            return 0;
+        }
+        if (t->state == TAKE_PAUSING) { /* one at most */
+            at = t->replica == NULL ? 0 : t->write_ms;
+        }
     }
-    return t->state != TAKE_PAUSING ? UINT64_MAX : t->replica == NULL ? 0 : t->write_ms;
+    return at;
+}
+
+void take_hurry(struct snapshots *s, uint32_t pace)
+{
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        s->takes[i].pace = s->takes[i].pace > pace ? s->takes[i].pace : pace;
+    }
+}
+
+uint64_t take_memory(const struct snapshots *s)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        bytes += image_memory(&s->takes[i].orphan);
+    }
+    return bytes;
 }
 
 /* ---- begin and end ------------------------------------------------------------------------------------ */
 
 /* A view of the state, and a writer for it. */
-static bool take_open(struct snapshots *s, struct replica *r)
+static bool take_open(const struct snapshots *s, struct take *t)
 {
-    struct take *t = &s->take;
-    const struct image *image = replica_image(r);
+    const struct image *image = replica_image(t->replica);
     struct buf members = {0};
     members_encode(&t->about.members, &members);
     struct snapshot_head head = {
@@ -216,14 +268,18 @@ static bool take_open(struct snapshots *s, struct replica *r)
 
 bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t now_ms)
 {
-    struct take *t = &s->take;
     struct group_snapshot about;
-    ensure(take_is_idle(t));
+    ensure(take_has_room(s));
+    ensure(!take_has(s, replica_shard(r)));
     const struct meta *meta = replica_meta(r);
     if (!group_may_snapshot(replica_group(r), &about) || (meta != NULL && !meta_is_written(meta))) {
         return false;
     }
     ensure(about.index == image_index(replica_image(r)));
+    struct take *t = s->takes;
+    while (!take_is_over(t)) {
+        t++;
+    }
     *t = (struct take){
         .replica = r,
         .id = {.group = replica_shard(r), .index = about.index, .term = about.term},
@@ -231,12 +287,10 @@ bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t 
         .began_ms = now_ms,
         .pace = pace,
     };
-    if (!take_open(s, r)) {
+    if (!take_open(s, t)) {
         return false;
     }
-    take_move(t, TAKE_WRITING);
-    t->write_ms = now_ms + SNAPSHOT_JOB_BYTES / pace;
-    snapshots_submit(s, &t->job, take_write_work, take_on_written);
+    take_write(s, t, now_ms);
     return true;
 }
 
@@ -270,12 +324,8 @@ void take_tell(struct snapshots *s, struct replica *r, const struct group_snapsh
     replica_snapshot_taken(r, now_ms, &taken, take_trailing(s, r, about->index, words->bytes));
 }
 
-void take_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
+static void take_on_marked(struct snapshots *s, struct take *t, uint64_t now_ms)
 {
-    struct take *t = &s->take;
-    if (t->state != TAKE_MARKING || batch < t->batch) {
-        return;
-    }
     take_move(t, TAKE_IDLE);
     struct replica *r = t->replica;
     if (r == NULL) {
@@ -290,34 +340,50 @@ void take_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
     take_tell(s, r, &t->about, &t->words, now_ms);
 }
 
-void take_cancel(struct take *t, uint32_t group)
+void take_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
 {
-    bool early = t->state == TAKE_WRITING || t->state == TAKE_PAUSING || t->state == TAKE_PUBLISHING;
-    if (t->id.group == group && early) {
-        t->replica = NULL;
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        struct take *t = &s->takes[i];
+        if (t->state == TAKE_MARKING && batch >= t->batch) {
+            take_on_marked(s, t, now_ms);
+        }
+    }
+}
+
+void take_cancel(struct snapshots *s, uint32_t group)
+{
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        struct take *t = &s->takes[i];
+        if (t->id.group == group && (t->state == TAKE_WRITING || t->state == TAKE_PAUSING)) {
+            t->replica = NULL;
+        }
     }
 }
 
 void take_forget(struct snapshots *s, struct replica *r)
 {
-    struct take *t = &s->take;
-    if (t->view != NULL && t->id.group == replica_shard(r) && image_is_empty(&t->orphan)) {
-        t->orphan = *replica_image(r);
-        *replica_image(r) = (struct image){0};
-    }
-    if (t->replica == r) {
-        t->replica = NULL;
-        take_go_on(s, 0); /* if no job is on its way: nobody may call take_turn() any more */
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        struct take *t = &s->takes[i];
+        if (t->view != NULL && t->id.group == replica_shard(r) && image_is_empty(&t->orphan)) {
+            t->orphan = *replica_image(r);
+            *replica_image(r) = (struct image){0};
+        }
+        if (t->replica == r) {
+            t->replica = NULL;
+            take_go_on(s, t, 0); /* if no job is on its way: nobody may call take_turn() any more */
+        }
     }
 }
 
 void take_end(struct snapshots *s)
 {
-    struct take *t = &s->take;
-    ensure(t->state == TAKE_IDLE || t->state == TAKE_MARKING);
-    t->state = TAKE_IDLE;
-    while (t->view != NULL && !state_view_close(t->view)) {
+    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
+        struct take *t = &s->takes[i];
+        ensure(t->state == TAKE_IDLE || t->state == TAKE_MARKING);
+        t->state = TAKE_IDLE;
+        while (t->view != NULL && !state_view_close(t->view)) {
+        }
+        t->view = NULL;
+        image_free(&t->orphan);
     }
-    t->view = NULL;
-    image_free(&t->orphan);
 }

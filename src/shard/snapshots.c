@@ -6,15 +6,15 @@
  *
  *   journal      H and two segments: the one that is being written and the spare one
  *   snapshots    L at most, compressed, one file a group
- *   on its way   the file of one group, L at most (with one shard only), its predecessor still there
+ *   on their way the files of a few groups, L at most (with few shards only), their predecessors still there
  *   meanwhile    what is written while the groups that pin the oldest segment write theirs, one by one
  *
  * With the default, 64 MiB, and segments of 16 MiB: up to L = 128 MiB this is 96 MiB + 2 L, beyond it
  * 32 MiB + 2.5 L. So there is room for L + 32 MiB, or for L / 2 + 96 MiB, of writing meanwhile before
  * 3 L + 128 MiB is full. For that a snapshot has to be written at least twice as fast as the log grows: when
- * a quarter of H more is held back than should be, it is written as fast as the disk allows. And as H bytes
- * of log go between two snapshots of all groups, which are L = 2 H at most once H grows with the state, they
- * cost at most twice what is written to the log anyway.
+ * a quarter of H more is held back than should be, it is written as fast as the disk allows, and the next one
+ * does not wait for its mark. And as H bytes of log go between two snapshots of all groups, which are L = 2 H
+ * at most once H grows with the state, they cost at most twice what is written to the log anyway.
  *
  * All groups that write pin the oldest segment, so their snapshots come in a round that frees all of H at
  * once. The journal keeps those files for the next H bytes, unless room is short. */
@@ -314,7 +314,7 @@ static void snapshots_ask_one(struct snapshots *s, uint32_t group, uint32_t pace
 {
     s->asked_n += s->asked[group] == 0;
     s->asked[group] = s->asked[group] > pace ? s->asked[group] : pace;
-    s->take.pace = s->take.pace > pace ? s->take.pace : pace;
+    take_hurry(s, pace);
 }
 
 void snapshots_ask(struct snapshots *s, uint32_t group)
@@ -356,7 +356,7 @@ void snapshots_strip(struct snapshots *s, struct replica *r)
         return;
     }
     group_strip(replica_group(r), snapshots_spare(s, r));
-    if (group_lacks(replica_group(r)) && (s->take.id.group != group || take_is_idle(&s->take))) {
+    if (group_lacks(replica_group(r)) && !take_has(s, group)) {
         snapshots_ask(s, group);
     }
 }
@@ -469,7 +469,7 @@ static void snapshots_take_pinning(struct snapshots *s, uint64_t now_ms)
 {
     uint32_t group = 0;
     unsigned over = snapshots_over(s);
-    if (over > 0 && journal_pinned_by(s->node->journal, &group) &&
+    if (over > 0 && journal_pinned_by(s->node->journal, 0, &group) &&
         (over == 2 || !serve_has(s, group, now_ms))) {
         s->reuses = true;
         if (snapshots_try(s, group, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms)) {
@@ -481,6 +481,20 @@ static void snapshots_take_pinning(struct snapshots *s, uint64_t now_ms)
         }
     }
     s->look_ms = now_ms + SNAPSHOT_LOOK_MS;
+}
+
+/* A round that is urgent goes on with the next group while those before it are ending. One that gives way to
+ * a fetch, or cannot be taken, is left to snapshots_take_pinning(). */
+static void snapshots_take_ahead(struct snapshots *s, uint64_t now_ms)
+{
+    uint32_t group = 0;
+    bool is_pinned = journal_pinned_by(s->node->journal, 0, &group);
+    while (is_pinned && take_has(s, group)) {
+        is_pinned = journal_pinned_by(s->node->journal, group + 1, &group);
+    }
+    if (is_pinned && !serve_has(s, group, now_ms)) {
+        (void)snapshots_try(s, group, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms);
+    }
 }
 
 uint64_t snapshots_trailing_bytes(const struct snapshots *s)
@@ -563,7 +577,7 @@ static void snapshots_shrink(struct snapshots *s, uint64_t now_ms)
     if (node_disk_health(n) != DISK_FULL) {
         return;
     }
-    for (uint32_t i = 0; i < n->seat_count && take_is_idle(&s->take); i++) {
+    for (uint32_t i = 0; i < n->seat_count && take_is_idle(s); i++) {
         struct replica *r = n->seats[i].replica;
         if (r != NULL && snapshots_shrinks(s, r)) {
             (void)snapshots_try(s, n->seats[i].shard, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms);
@@ -579,10 +593,10 @@ static void snapshots_look(struct snapshots *s, uint64_t now_ms)
     } else {
         snapshots_take_pinning(s, now_ms);
     }
-    if (take_is_idle(&s->take)) {
+    if (take_is_idle(s)) {
         snapshots_take_longest(s, now_ms);
     }
-    if (take_is_idle(&s->take)) {
+    if (take_is_idle(s)) {
         snapshots_shrink(s, now_ms);
     }
 }
@@ -595,25 +609,26 @@ void snapshots_turn(struct snapshots *s, uint64_t now_ms)
     }
     fetch_turn(s, now_ms);
     serve_turn(s, now_ms);
-    if (take_is_idle(&s->take) && now_ms >= s->look_ms) {
+    if (take_is_idle(s) && now_ms >= s->look_ms) {
         snapshots_look(s, now_ms);
+    } else if (now_ms >= s->look_ms && s->asked_n == 0 && take_has_room(s) && snapshots_are_urgent(s)) {
+        snapshots_take_ahead(s, now_ms);
     }
-    if (take_is_idle(&s->take) && now_ms >= s->retry_at_ms) {
+    if (take_is_idle(s) && now_ms >= s->retry_at_ms) {
         snapshots_make_room(s, now_ms);
     }
 }
 
 uint64_t snapshots_deadline(const struct snapshots *s)
 {
-    const struct take *t = &s->take;
     uint64_t at = deadline_earlier(fetch_deadline(&s->fetch), serve_deadline(s));
-    at = deadline_earlier(at, take_deadline(t));
-    return s->asked_n > 0 && take_is_idle(t) ? deadline_earlier(at, s->look_ms) : at;
+    at = deadline_earlier(at, take_deadline(s));
+    return s->asked_n > 0 && take_is_idle(s) ? deadline_earlier(at, s->look_ms) : at;
 }
 
 uint64_t snapshots_memory(const struct snapshots *s)
 {
-    return s->buried + image_memory(&s->take.orphan);
+    return s->buried + take_memory(s);
 }
 
 const struct snapshots_stats *snapshots_stats(const struct snapshots *s)

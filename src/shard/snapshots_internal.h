@@ -1,4 +1,4 @@
-/* snapshots_internal.h - the insides of snapshots.h: one take, one fetch, the files being served. */
+/* snapshots_internal.h - the insides of snapshots.h: the takes, one fetch, the files being served. */
 #ifndef DKV_SHARD_SNAPSHOTS_INTERNAL_H
 #define DKV_SHARD_SNAPSHOTS_INTERNAL_H
 
@@ -27,13 +27,12 @@ struct snapshot_marked {
 
 enum take_state {
     TAKE_IDLE,
-    TAKE_WRITING,    /* a job writes */
-    TAKE_PAUSING,    /* between two jobs that write */
-    TAKE_PUBLISHING, /* a job makes the file whole and gives it its name */
-    TAKE_MARKING,    /* the mark is on its way to the disk */
-    TAKE_UNDOING,    /* a job removes what was written */
+    TAKE_WRITING, /* a job writes */
+    TAKE_PAUSING, /* between two jobs that write */
+    TAKE_MARKING, /* the mark is on its way to the disk */
+    TAKE_UNDOING, /* a job removes what was written */
 };
-#define TAKE_STATES 6
+#define TAKE_STATES 5
 
 struct take {
     struct snapshot_job job;
@@ -44,9 +43,10 @@ struct take {
     struct snapshot_writer *writer;
     struct snapfile file;
     struct buf block;            /* on its way to the file */
+    size_t job_bytes_max;        /* for the job: after so much it ends */
     size_t job_bytes;            /* out of the job: what it has written */
-    bool written;                /* out of the job: the last block is in the file */
-    struct snapshot_words words; /* out of the job that publishes */
+    bool written;                /* out of the job: the last block is in the file, */
+    struct snapshot_words words; /* and then what is said of that */
     dkv_err err;                 /* out of the job */
     uint64_t batch;              /* of the mark */
     uint64_t began_ms;
@@ -58,15 +58,19 @@ struct take {
     struct image orphan;     /* the view's state, if its replica is gone */
 };
 
-/* Nothing is under way, and no view is out. */
-bool take_is_idle(const struct take *t);
-/* False: that replica has nothing to take, or there is no memory. */
+/* A take is under way until its mark is durable and its view closed. */
+bool take_is_idle(const struct snapshots *s);             /* none is */
+bool take_has(const struct snapshots *s, uint32_t group); /* one of that group is */
+bool take_has_room(const struct snapshots *s);            /* not too many are, and none works on its file */
+/* There is room, and none of that group is under way. False: it has nothing to take, or memory is out. */
 bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t now_ms) MUST_CHECK;
-void take_turn(struct snapshots *s, uint64_t now_ms); /* a slice of closing the view, the next job */
-uint64_t take_deadline(const struct take *t);
+void take_turn(struct snapshots *s, uint64_t now_ms); /* a slice of closing each view, the next job */
+uint64_t take_deadline(const struct snapshots *s);
+void take_hurry(struct snapshots *s, uint32_t pace); /* what is being written goes at least so fast */
+uint64_t take_memory(const struct snapshots *s);     /* of states that are left for their views alone */
 void take_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms);
-/* Nothing is to come of it, if it is of that group; the view's state must stay. */
-void take_cancel(struct take *t, uint32_t group);
+/* Nothing is to come of that group's, unless its mark is put already; the view's state must stay. */
+void take_cancel(struct snapshots *s, uint32_t group);
 void take_forget(struct snapshots *s, struct replica *r);
 /* The group goes on from that snapshot, whose mark is durable. */
 void take_tell(struct snapshots *s, struct replica *r, const struct group_snapshot *about,
@@ -165,7 +169,7 @@ struct snapshots {
     struct snapshot_marked *marked; /* by group */
     uint32_t *asked;                /* by group: the pace of the one that was asked for; 0: none was */
     uint32_t asked_n;
-    struct take take;
+    struct take takes[SNAPSHOT_TAKES_MAX];
     struct fetch fetch;
     struct serving served[SNAPSHOT_SERVED_MAX];
     uint64_t look_ms;     /* no take begins before */

@@ -549,9 +549,9 @@ uint64_t journal_held(const struct journal *j)
     return keep_held(&j->keep) + j->bytes;
 }
 
-bool journal_pinned_by(const struct journal *j, uint32_t *group)
+bool journal_pinned_by(const struct journal *j, uint32_t from, uint32_t *group)
 {
-    return keep_pinned_by(&j->keep, group);
+    return keep_pinned_by(&j->keep, from, group);
 }
 
 /* Nothing was put: is it time for marks? */

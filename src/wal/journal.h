@@ -148,9 +148,9 @@ void journal_set_reserve(struct journal *j, uint64_t bytes);
  * one being written included. Linear in the groups, as the next: about 20 microseconds for 4,096. */
 uint64_t journal_held(const struct journal *j);
 
-/* The group that has unreleased entries in the oldest of them: the lowest such group, whose snapshot lets the
- * journal go on. False: only the one being written is held. */
-bool journal_pinned_by(const struct journal *j, uint32_t *group);
+/* The lowest group, from that one on, that has unreleased entries in the oldest of them: the snapshots of all
+ * such groups let the journal go on. False: there is none, or only the one being written is held. */
+bool journal_pinned_by(const struct journal *j, uint32_t from, uint32_t *group);
 
 /* End of every loop turn, also of one that put nothing: what was put begins to be written, unless a batch is
  * on its way (then right after it), or it waits a little for more (gather.h): until crowd_ms several clients

@@ -288,10 +288,10 @@ uint64_t keep_held(const struct keep *k)
     return bytes;
 }
 
-bool keep_pinned_by(const struct keep *k, uint32_t *group)
+bool keep_pinned_by(const struct keep *k, uint32_t from, uint32_t *group)
 {
     size_t first = keep_first_held(k);
-    for (uint32_t id = 0; first < k->segment_count && id < k->group_count; id++) {
+    for (uint32_t id = from; first < k->segment_count && id < k->group_count; id++) {
         const struct keep_group *g = &k->groups[id];
         if (g->run_count > 0 && g->runs[0].batch <= k->segments[first].last) {
             *group = id;

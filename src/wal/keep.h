@@ -110,7 +110,7 @@ size_t keep_count_free(const struct keep *k);
 /* Bytes of the complete segments that entries need, that is from the first such on. */
 uint64_t keep_held(const struct keep *k);
 
-/* The lowest group whose entries lie in the first of these. False: there is none. */
-bool keep_pinned_by(const struct keep *k, uint32_t *group);
+/* The lowest group, from that one on, whose entries lie in the first of these. False: there is none. */
+bool keep_pinned_by(const struct keep *k, uint32_t from, uint32_t *group);
 
 #endif

@@ -138,7 +138,7 @@ static void files_look(struct sim_node *n, size_t group)
     }
     p->look_at_ms = world_soon(n->world, LOOK_MS);
     bool full = journal_held(n->journal) > HELD_SEGMENTS_MAX * SIM_SEGMENT &&
-                journal_pinned_by(n->journal, &pins) && pins == group;
+                journal_pinned_by(n->journal, 0, &pins) && pins == group;
     bool asked = full || group_lacks(p->group);
     if (p->take.file.index == 0 && (asked || world_chance(n->world, p->mark == 0 ? 40 : 10))) {
         files_begin(n, group);

@@ -175,7 +175,7 @@ static bool world_is_well(struct sim_world *w, const uint64_t *before)
 static void world_dump_node(const struct sim_world *w, const struct sim_node *n)
 {
     uint32_t pins = 0;
-    bool pinned = n->state == NODE_UP && journal_pinned_by(n->journal, &pins);
+    bool pinned = n->state == NODE_UP && journal_pinned_by(n->journal, 0, &pins);
     fprintf(stderr, "node %" PRIu64 " state=%d held=%" PRIu64 " pinned=%d by=%" PRIu32 " backlog=%zu\n",
             n->id, (int)n->state, n->state == NODE_UP ? journal_held(n->journal) : 0, pinned, pins,
             n->state == NODE_UP ? journal_backlog(n->journal) : 0);

@@ -9,6 +9,7 @@ Suite *bounds_suite(void);
 Suite *cluster_suite(void);
 Suite *cursors_suite(void);
 Suite *disks_suite(void);
+Suite *flood_suite(void);
 Suite *drift_suite(void);
 Suite *door_suite(void);
 Suite *many_suite(void);

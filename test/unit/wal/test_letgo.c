@@ -148,7 +148,7 @@ START_TEST(a_group_that_writes_rarely_is_carried_and_holds_nothing_back)
     twin_release(&t, 3);
     overwrite(&t, 1, 1500);
     ck_assert_uint_gt(twin_lowest_segment(&t), 30);
-    ck_assert(!journal_pinned_by(t.rig.journal, &by) || by == 1);
+    ck_assert(!journal_pinned_by(t.rig.journal, 0, &by) || by == 1);
     rig_crash(&t.rig, 1);
     twin_open(&t, 4); /* and compares */
     ck_assert_uint_eq(t.seen.groups[3].commit, 1);
@@ -164,14 +164,16 @@ START_TEST(a_group_with_unreleased_entries_pins_until_they_are_released)
     twin_begin_life(&t, twin_open(&t, 5));
     uint64_t segment = t.rig.config.segment_bytes;
     ck_assert_uint_eq(journal_held(t.rig.journal), segment);
-    ck_assert(!journal_pinned_by(t.rig.journal, &by)); /* none but the one being written */
+    ck_assert(!journal_pinned_by(t.rig.journal, 0, &by)); /* none but the one being written */
     twin_entry(&t, 2, 1);
     rig_write(&t.rig);
     overwrite(&t, 1, 300);
     ck_assert_uint_eq(twin_lowest_segment(&t), 1);
     ck_assert_uint_gt(journal_held(t.rig.journal), 10 * segment);
-    ck_assert(journal_pinned_by(t.rig.journal, &by));
+    ck_assert(journal_pinned_by(t.rig.journal, 0, &by));
     ck_assert_uint_eq(by, 2);
+    ck_assert(journal_pinned_by(t.rig.journal, 2, &by));
+    ck_assert(!journal_pinned_by(t.rig.journal, 3, &by));
     twin_mark(&t, 2, 1, false);
     rig_write(&t.rig);
     twin_release(&t, 2);
@@ -277,7 +279,7 @@ START_TEST(entries_that_cannot_be_released_are_carried_whole_or_not_at_all)
     }
     rig_write(&t.rig);
     overwrite(&t, 1, 300);
-    ck_assert(journal_pinned_by(t.rig.journal, &by));
+    ck_assert(journal_pinned_by(t.rig.journal, 0, &by));
     ck_assert_uint_eq(by, 2);
     size_t n = t.rig.config.segment_bytes / 16; /* more than fit, though they have no data */
     struct entry *many = mem_zalloc(n, sizeof *many);
