@@ -388,8 +388,8 @@ START_TEST(the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks)
 }
 END_TEST
 
-/* Nothing would ever free it: only what is applied later makes a shard strip its log or take a snapshot. */
-START_TEST(the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory)
+/* The leader is asked for a snapshot of 40 MiB while a follower, which is returned, lacks up to 15 MiB. */
+static uint32_t snapshot_ahead_of_a_follower(void)
 {
     world = running_large(3, SHARD);
     uint32_t leader = world_leader(world, SHARD);
@@ -398,6 +398,14 @@ START_TEST(the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory)
     world->hosts[slow].write_ms = 2000;
     put_noise(leader, 60, 256 << 10);
     node_snapshot_now(world->hosts[leader].node, SHARD);
+    return slow;
+}
+
+/* Nothing would ever free it: only what is applied later makes a shard strip its log or take a snapshot. */
+START_TEST(the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory)
+{
+    uint32_t slow = snapshot_ahead_of_a_follower();
+    uint32_t leader = world_leader(world, SHARD);
     pass_ms(world, 1000);
     ck_assert_uint_eq(status_at(leader)->snapshot, applied(leader));
     world->hosts[slow].write_ms = 0;
@@ -410,13 +418,8 @@ END_TEST
 
 START_TEST(a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with)
 {
-    world = running_large(3, SHARD);
+    uint32_t slow = snapshot_ahead_of_a_follower();
     uint32_t leader = world_leader(world, SHARD);
-    uint32_t slow = leader % 3 + 1;
-    put_noise(leader, 160, 256 << 10);
-    world->hosts[slow].write_ms = 2000;
-    put_noise(leader, 60, 256 << 10);
-    node_snapshot_now(world->hosts[leader].node, SHARD);
     for (int i = 0; i < 100; i++) {
         put_noise(leader, 1, 8);
         pass_ms(world, 5);
