@@ -200,6 +200,7 @@ void take_turn(struct snapshots *s, uint64_t now_ms)
         if (t->view != NULL && t->view_ended && state_view_close(t->view)) {
             t->view = NULL;
             t->view_ended = false;
+            s->buried -= image_memory(&t->orphan); /* its burial counts it from here on */
             snapshots_bury(s, &t->orphan);
         }
     }
@@ -225,15 +226,6 @@ void take_hurry(struct snapshots *s, uint32_t pace)
     for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
         s->takes[i].pace = s->takes[i].pace > pace ? s->takes[i].pace : pace;
     }
-}
-
-uint64_t take_memory(const struct snapshots *s)
-{
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        bytes += image_memory(&s->takes[i].orphan);
-    }
-    return bytes;
 }
 
 /* ---- begin and end ------------------------------------------------------------------------------------ */
@@ -367,6 +359,7 @@ void take_forget(struct snapshots *s, struct replica *r)
         if (t->view != NULL && t->id.group == replica_shard(r) && image_is_empty(&t->orphan)) {
             t->orphan = *replica_image(r);
             *replica_image(r) = (struct image){0};
+            s->buried += image_memory(&t->orphan);
         }
         if (t->replica == r) {
             t->replica = NULL;
@@ -384,6 +377,7 @@ void take_end(struct snapshots *s)
         while (t->view != NULL && !state_view_close(t->view)) {
         }
         t->view = NULL;
+        s->buried -= image_memory(&t->orphan);
         image_free(&t->orphan);
     }
 }

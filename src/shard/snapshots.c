@@ -628,7 +628,7 @@ uint64_t snapshots_deadline(const struct snapshots *s)
 
 uint64_t snapshots_memory(const struct snapshots *s)
 {
-    return s->buried + take_memory(s);
+    return s->buried;
 }
 
 const struct snapshots_stats *snapshots_stats(const struct snapshots *s)

@@ -67,7 +67,6 @@ bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t 
 void take_turn(struct snapshots *s, uint64_t now_ms); /* a slice of closing each view, the next job */
 uint64_t take_deadline(const struct snapshots *s);
 void take_hurry(struct snapshots *s, uint32_t pace); /* what is being written goes at least so fast */
-uint64_t take_memory(const struct snapshots *s);     /* of states that are left for their views alone */
 void take_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms);
 /* Nothing is to come of that group's, unless its mark is put already; the view's state must stay. */
 void take_cancel(struct snapshots *s, uint32_t group);
@@ -177,7 +176,7 @@ struct snapshots {
     uint64_t retry_at_ms; /* its end: nothing is fetched before */
     uint64_t early_ms;    /* since when one is taken because the memory is nearly full; 0: none is, */
     uint64_t rested_ms;   /* and the next such one not before */
-    uint64_t buried;      /* memory of states on their way to be freed */
+    uint64_t buried;      /* memory of states on their way to be freed, also of orphans of takes */
     unsigned jobs_out;
     bool closing;
     bool closed; /* close_cb has fired */

@@ -16,9 +16,9 @@ test_front_SOURCES = \
 	test/unit/front/test_cursors.c \
 	test/unit/front/test_deadlines.c \
 	test/unit/front/test_disks.c \
-	test/unit/front/test_flood.c \
 	test/unit/front/test_door.c \
 	test/unit/front/test_drift.c \
+	test/unit/front/test_flood.c \
 	test/unit/front/test_http.c \
 	test/unit/front/test_http_head.c \
 	test/unit/front/test_http_watch.c \

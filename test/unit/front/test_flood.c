@@ -3,7 +3,6 @@
 #include "shard/snapshots_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
-#include "wal/journal.h"
 
 #include <stdio.h>
 
