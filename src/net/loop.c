@@ -130,6 +130,7 @@ struct net *net_new(void)
     uv_prepare_start(&n->turn, net_on_prepare);
     uv_timer_init(&n->loop, &n->linger_timer);
     n->linger_timer.data = n;
+    jobs_init(&n->jobs, &n->loop);
     net_ignore_signals();
     net_bound_lookups();
     return n;
@@ -165,6 +166,8 @@ void net_free(struct net *n)
     }
     net_stop(n);
     net_run(n); /* nothing is left to wait for, unless it never ran */
+    jobs_close(&n->jobs);
+    net_run(n);
     int rc = uv_loop_close(&n->loop);
     ensure(rc == 0);
     struct link *l;

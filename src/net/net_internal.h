@@ -30,10 +30,19 @@
  * are for the journal's writes, for making its files and for lookups. */
 #define NET_JOBS_AT_ONCE 2u
 
-struct net_job_slot {
-    uv_work_t work;
-    struct net *net;
-    struct job *job; /* NULL: free */
+/* Oldest first, linked by their backend field. */
+struct job_queue {
+    struct job *first; /* NULL: empty */
+    struct job *last;
+};
+
+struct net_jobs {
+    struct jobs seam;
+    uv_work_t runners[NET_JOBS_AT_ONCE]; /* data is NULL in one that is not in the pool */
+    uv_async_t bell;                     /* a job is finished */
+    uv_mutex_t lock;                     /* of both queues */
+    struct job_queue waiting;            /* for a runner */
+    struct job_queue finished;           /* waiting for the loop */
 };
 
 struct net_thing {
@@ -64,9 +73,7 @@ struct net {
     void *turn_ctx;
     void (*on_signal)(void *ctx, int number);
     void *signal_ctx;
-    struct jobs jobs;
-    struct net_job_slot job_slots[NET_JOBS_AT_ONCE];
-    struct job *jobs_waiting; /* oldest first, linked by their backend field */
+    struct net_jobs jobs;
     char read_bytes[NET_READ_BYTES];
 };
 
@@ -77,6 +84,10 @@ void net_thing_drop(struct net_thing *t);
 
 /* The error for a result of libuv, which is a negated errno. */
 dkv_err net_error(int result);
+
+/* jobs.c. They outlive net_stop(): close them when the loop has ended, and run that once more. */
+void jobs_init(struct net_jobs *j, uv_loop_t *loop);
+void jobs_close(struct net_jobs *j);
 
 /* tcp.c: one connection. A new one has a handle and no socket yet; on failure call tcp_close(). */
 struct tcp;

@@ -121,7 +121,42 @@ START_TEST(jobs_run_at_the_same_time)
 }
 END_TEST
 
-/* Jobs that hold their threads until a write has come through. */
+static uv_sem_t worked;
+
+/* The first two hold the threads until all are submitted. */
+static void on_work_when_all_wait(struct job *job)
+{
+    while (atomic_load(&met) < TASKS) {
+        uv_sleep(1);
+    }
+    on_work(job);
+    uv_sem_post(&worked);
+}
+
+START_TEST(jobs_do_not_wait_for_a_turn_of_the_loop)
+{
+    net = fixture_loop();
+    atomic_store(&met, 0);
+    ck_assert_int_eq(uv_sem_init(&worked, 0), 0);
+    loop_thread = uv_thread_self();
+    left = TASKS;
+    struct task tasks[TASKS];
+    for (int i = 0; i < TASKS; i++) {
+        tasks[i] = (struct task){.job = {.work = on_work_when_all_wait, .done = on_done}};
+        net_jobs(net)->ops->submit(net_jobs(net), &tasks[i].job);
+        atomic_fetch_add(&met, 1);
+    }
+    for (int i = 0; i < TASKS; i++) {
+        uv_sem_wait(&worked);
+    }
+    net_run(net);
+    ck_assert_uint_eq(left, 0);
+    fixture_free(net);
+    uv_sem_destroy(&worked);
+}
+END_TEST
+
+/* Jobs that hold their threads until they are released. */
 static atomic_bool released;
 
 static void on_hold(struct job *job)
@@ -165,6 +200,32 @@ START_TEST(a_write_does_not_wait_behind_any_number_of_jobs)
     net_disk_close(disk);
     fixture_free(net);
     fixture_rmdir(dir);
+}
+END_TEST
+
+static void on_done_release(struct job *job)
+{
+    atomic_store(&released, true);
+    on_done(job);
+}
+
+START_TEST(a_done_does_not_wait_for_the_jobs_behind_it)
+{
+    net = fixture_loop();
+    atomic_store(&released, false);
+    loop_thread = uv_thread_self();
+    left = TASKS;
+    struct task tasks[TASKS];
+    for (int i = 0; i < TASKS; i++) {
+        tasks[i] = (struct task){.job = {.work = on_hold, .done = on_done}};
+    }
+    tasks[0].job = (struct job){.work = on_work, .done = on_done_release};
+    for (int i = 0; i < TASKS; i++) {
+        net_jobs(net)->ops->submit(net_jobs(net), &tasks[i].job);
+    }
+    net_run(net);
+    ck_assert_uint_eq(left, 0);
+    fixture_free(net);
 }
 END_TEST
 
@@ -252,7 +313,9 @@ Suite *jobs_suite(void)
     tcase_add_test(t, every_job_is_done_once_on_the_loop_after_its_work);
     tcase_add_test(t, jobs_submitted_before_and_while_the_loop_stops_are_done);
     tcase_add_test(t, jobs_run_at_the_same_time);
+    tcase_add_test(t, jobs_do_not_wait_for_a_turn_of_the_loop);
     tcase_add_test(t, a_write_does_not_wait_behind_any_number_of_jobs);
+    tcase_add_test(t, a_done_does_not_wait_for_the_jobs_behind_it);
     tcase_add_test(t, files_are_written_published_and_removed_by_several_jobs_at_a_time);
     suite_add_tcase(s, t);
     return s;
