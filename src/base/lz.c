@@ -5,7 +5,7 @@
 #include <lz4.h>
 
 /* Records with random values of 256 bytes lose up to a fifth, all from their heads, which took 7 % of the
- * processor time of a write (doc/notes/bench.md); with text they lose two thirds (test/bench/journal.c). */
+ * processor time of a write (doc/notes/tuning.md); with text they lose two thirds (test/bench/journal.c). */
 #define LZ_WORTH_PART    4u    /* a block that does not lose this part of its length, */
 #define LZ_TELLING_BYTES 4096u /* though it is longer than this, */
 #define LZ_UNTRIED       15u   /* is followed by so many that stay as they are */
