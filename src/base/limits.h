@@ -111,11 +111,16 @@
 #define SNAPSHOT_TRAILING_ENTRIES   1024u      /* kept in memory behind one, for followers a little behind, */
 #define SNAPSHOT_TRAILING_BYTES     (4u << 20) /* as far as that many average ones take no more than this, */
 #define SNAPSHOT_TRAILING_SHARE     16u        /* nor those of all groups more than this part of the memory */
-#define LOG_SPARE_ENTRIES           4096u /* applied, yet whole in memory, for followers that come back, */
-#define LOG_SPARE_SHARE             16u   /* and never less than this part of the state */
-#define SNAPSHOT_JOB_BYTES          (4u << 20)  /* written by one job, */
-#define SNAPSHOT_URGENT_JOB_BYTES   (16u << 20) /* or while the journal holds back far too much */
-#define SNAPSHOT_TAKES_MAX          8u /* under way then: one is being written, the others are ending */
+#define SNAPSHOT_TRAILING_ALL_BYTES (64u << 20) /* nor, but for those of busy groups, more than this */
+
+#define LOG_SPARE_ENTRIES 4096u       /* applied, yet whole in memory, for followers that come back, */
+#define LOG_SPARE_BYTES   (32u << 20) /* as far as they take no more than this, */
+#define LOG_SPARE_SHARE   16u         /* and never less than this part of the state */
+
+#define SNAPSHOT_JOB_BYTES          (4u << 20)   /* written by one job, */
+#define SNAPSHOT_URGENT_JOB_BYTES   (16u << 20)  /* or while the journal holds back far too much */
+#define SNAPSHOT_TAKES_MAX          64u          /* under way then, being written or ending; */
+#define SNAPSHOT_TAKES_BYTES        (32u << 20)  /* no further one begins when their states take so much */
 #define SNAPSHOT_TAKE_BYTES_PER_MS  (128u << 10) /* written no faster, for the journal's sake, */
 #define SNAPSHOT_CALM_BYTES_PER_MS  (1u << 10)   /* nor slower, whatever a backup asks for */
 #define SNAPSHOT_PIECE_BYTES        (512u << 10) /* of one answer to a follower that fetches */

@@ -380,7 +380,7 @@ static struct drift *drifts_find_due(const struct drifts *all, uint64_t now_ms)
 {
     const struct snapshots *s = all->node->snapshots;
     struct drift *due = NULL;
-    if (!take_has_room(s) || s->fetch.state != FETCH_IDLE) {
+    if (take_is_writing(s) || s->fetch.state != FETCH_IDLE) {
         return NULL;
     }
     for (uint32_t i = 0; i < all->n; i++) {

@@ -9,8 +9,9 @@
  *   4. take_durable       the mark is on disk: the group forgets, the journal lets go, the older file is
  *                         removed
  *
- * Each step takes a turn of the loop or several, and under overload turns are long. So only step 2 is for one
- * snapshot at a time: the next may be written while those before it are ending.
+ * Each step takes a turn of the loop or several, and under overload turns are long. So when it is urgent many
+ * are under way: as many small ones are written together as one job of a large one would hold, while those
+ * before them are ending.
  *
  * What can go wrong: (2) a write or sync fails or there is no space: whatever was written is removed and
  * never trusted, not even published (a rename may stand though its sync failed), and another attempt follows
@@ -18,7 +19,9 @@
  * process ends before: the next start removes the file, because no mark names it. */
 #include "shard/snapshots_internal.h"
 
+#include "base/deadline.h"
 #include "base/log.h"
+#include "base/mem.h"
 
 static void take_move(struct take *t, enum take_state to)
 {
@@ -38,37 +41,45 @@ static bool take_is_over(const struct take *t)
     return t->state == TAKE_IDLE && t->view == NULL;
 }
 
+static bool take_has_file(const struct take *t)
+{
+    return t->state != TAKE_IDLE && t->state != TAKE_MARKING;
+}
+
 bool take_is_idle(const struct snapshots *s)
 {
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        if (!take_is_over(&s->takes[i])) {
-            return false;
-        }
+    return s->takes == NULL;
+}
+
+bool take_is_writing(const struct snapshots *s)
+{
+    const struct take *t = s->takes;
+    while (t != NULL && !take_has_file(t)) {
+        t = t->next;
     }
-    return true;
+    return t != NULL;
 }
 
 bool take_has_room(const struct snapshots *s)
 {
-    bool has_place = false;
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        const struct take *t = &s->takes[i];
-        if (t->state != TAKE_IDLE && t->state != TAKE_MARKING) {
-            return false;
-        }
-        has_place = has_place || take_is_over(t);
+    uint64_t writing = 0;
+    uint64_t all = 0;
+    unsigned n = 0;
+    for (const struct take *t = s->takes; t != NULL; t = t->next) {
+        writing += take_has_file(t) ? t->state_bytes : 0;
+        all += t->state_bytes;
+        n++;
     }
-    return has_place;
+    return n < SNAPSHOT_TAKES_MAX && all < SNAPSHOT_TAKES_BYTES && writing < SNAPSHOT_JOB_BYTES;
 }
 
 bool take_has(const struct snapshots *s, uint32_t group)
 {
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        if (!take_is_over(&s->takes[i]) && s->takes[i].id.group == group) {
-            return true;
-        }
+    const struct take *t = s->takes;
+    while (t != NULL && (t->id.group != group || take_is_over(t))) {
+        t = t->next;
     }
-    return false;
+    return t != NULL;
 }
 
 static struct take *take_of(struct snapshot_job *j)
@@ -192,16 +203,22 @@ static void take_on_written(struct snapshot_job *j)
     }
 }
 
+/* The only place but for the end where takes go, so that all others may call out while they walk the list. */
 void take_turn(struct snapshots *s, uint64_t now_ms)
 {
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        struct take *t = &s->takes[i];
+    for (struct take **at = &s->takes; *at != NULL;) {
+        struct take *t = *at;
         take_go_on(s, t, now_ms);
         if (t->view != NULL && t->view_ended && state_view_close(t->view)) {
             t->view = NULL;
-            t->view_ended = false;
             s->buried -= image_memory(&t->orphan); /* its burial counts it from here on */
             snapshots_bury(s, &t->orphan);
+        }
+        if (take_is_over(t)) {
+            *at = t->next;
+            mem_free(t);
+        } else {
+            at = &t->next;
         }
     }
 }
@@ -209,13 +226,12 @@ void take_turn(struct snapshots *s, uint64_t now_ms)
 uint64_t take_deadline(const struct snapshots *s)
 {
     uint64_t at = UINT64_MAX;
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        const struct take *t = &s->takes[i];
-        if (t->view != NULL && t->view_ended) {
+    for (const struct take *t = s->takes; t != NULL; t = t->next) {
+        if (take_is_over(t) || (t->view != NULL && t->view_ended)) {
             return 0;
         }
-        if (t->state == TAKE_PAUSING) { /* one at most */
-            at = t->replica == NULL ? 0 : t->write_ms;
+        if (t->state == TAKE_PAUSING) {
+            at = deadline_earlier(at, t->replica == NULL ? 0 : t->write_ms);
         }
     }
     return at;
@@ -223,8 +239,8 @@ uint64_t take_deadline(const struct snapshots *s)
 
 void take_hurry(struct snapshots *s, uint32_t pace)
 {
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        s->takes[i].pace = s->takes[i].pace > pace ? s->takes[i].pace : pace;
+    for (struct take *t = s->takes; t != NULL; t = t->next) {
+        t->pace = t->pace > pace ? t->pace : pace;
     }
 }
 
@@ -268,22 +284,42 @@ bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t 
         return false;
     }
     ensure(about.index == image_index(replica_image(r)));
-    struct take *t = s->takes;
-    while (!take_is_over(t)) {
-        t++;
+    struct take *t = mem_alloc(sizeof *t);
+    if (t == NULL) {
+        return false;
     }
     *t = (struct take){
+        .next = s->takes,
         .replica = r,
         .id = {.group = replica_shard(r), .index = about.index, .term = about.term},
         .about = about,
+        .state_bytes = image_memory(replica_image(r)),
         .began_ms = now_ms,
         .pace = pace,
     };
+    s->takes = t;
     if (!take_open(s, t)) {
         return false;
     }
     take_write(s, t, now_ms);
     return true;
+}
+
+/* How many entries of that size to keep in any case. A follower that is a moment late lacks the more of a
+ * group, the more is written to that. So a busy group keeps a quarter of what came since its last snapshot,
+ * and the others have one amount to share, however many they are. */
+static uint64_t take_few(const struct snapshots *s, uint64_t since, uint64_t average)
+{
+    uint64_t most = s->node->config.trailing_entries;
+    most = most == 0 ? SNAPSHOT_TRAILING_ENTRIES : most;
+    if (average == 0) {
+        return most;
+    }
+    uint64_t share = SNAPSHOT_TRAILING_ALL_BYTES / s->node->seat_count / average;
+    uint64_t useful = since / 4 > share ? since / 4 : share;
+    uint64_t fit = snapshots_trailing_bytes(s) / average;
+    most = fit < most ? fit : most;
+    return useful < most ? useful : most;
 }
 
 /* How many entries to keep in memory behind a snapshot; the journal keeps none of them. A few in any case;
@@ -292,13 +328,10 @@ bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t 
 static uint64_t take_trailing(const struct snapshots *s, struct replica *r, uint64_t index,
                               uint64_t file_bytes)
 {
-    uint64_t most = s->node->config.trailing_entries;
-    most = most == 0 ? SNAPSHOT_TRAILING_ENTRIES : most;
     const struct group_status *status = replica_status(r);
     uint64_t entries = status->last + 1 - status->whole;
     uint64_t average = entries == 0 ? 0 : group_log_bytes(replica_group(r)) / entries;
-    uint64_t fit = average == 0 ? most : snapshots_trailing_bytes(s) / average;
-    uint64_t few = fit < most ? fit : most;
+    uint64_t few = take_few(s, index > status->snapshot ? index - status->snapshot : 0, average);
     uint64_t slowest = group_slowest(replica_group(r));
     uint64_t wanted = slowest < index ? index - slowest + 1 : 0; /* its last one, too, for the term */
     bool is_cheap = wanted * average <= file_bytes / 2 && s->node->memory < s->node->memory_max / 4 * 3;
@@ -334,8 +367,7 @@ static void take_on_marked(struct snapshots *s, struct take *t, uint64_t now_ms)
 
 void take_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
 {
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        struct take *t = &s->takes[i];
+    for (struct take *t = s->takes; t != NULL; t = t->next) {
         if (t->state == TAKE_MARKING && batch >= t->batch) {
             take_on_marked(s, t, now_ms);
         }
@@ -344,8 +376,7 @@ void take_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
 
 void take_cancel(struct snapshots *s, uint32_t group)
 {
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        struct take *t = &s->takes[i];
+    for (struct take *t = s->takes; t != NULL; t = t->next) {
         if (t->id.group == group && (t->state == TAKE_WRITING || t->state == TAKE_PAUSING)) {
             t->replica = NULL;
         }
@@ -354,8 +385,7 @@ void take_cancel(struct snapshots *s, uint32_t group)
 
 void take_forget(struct snapshots *s, struct replica *r)
 {
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        struct take *t = &s->takes[i];
+    for (struct take *t = s->takes; t != NULL; t = t->next) {
         if (t->view != NULL && t->id.group == replica_shard(r) && image_is_empty(&t->orphan)) {
             t->orphan = *replica_image(r);
             *replica_image(r) = (struct image){0};
@@ -370,14 +400,14 @@ void take_forget(struct snapshots *s, struct replica *r)
 
 void take_end(struct snapshots *s)
 {
-    for (size_t i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        struct take *t = &s->takes[i];
-        ensure(t->state == TAKE_IDLE || t->state == TAKE_MARKING);
-        t->state = TAKE_IDLE;
+    while (s->takes != NULL) {
+        struct take *t = s->takes;
+        ensure(!take_has_file(t));
         while (t->view != NULL && !state_view_close(t->view)) {
         }
-        t->view = NULL;
         s->buried -= image_memory(&t->orphan);
         image_free(&t->orphan);
+        s->takes = t->next;
+        mem_free(t);
     }
 }

@@ -2,19 +2,20 @@
  * have files of their own.
  *
  * How much disk a node needs. L: keys and values of all replicas here, or of each its snapshot if that is
- * larger; H: what the journal may hold back, the larger of --snapshot-bytes and L / 2; S: bytes of a segment.
+ * larger; F: the largest of them; H: what the journal may hold back, the larger of --snapshot-bytes and
+ * L - F / 2.
  *
  *   journal      H and two segments: the one that is being written and the spare one
  *   snapshots    L at most, compressed, one file a group
- *   on their way the files of a few groups, L at most (with few shards only), their predecessors still there
- *   meanwhile    what is written while the groups that pin the oldest segment write theirs, one by one
+ *   on their way F + 32 MiB, and L at most: new files whose predecessors are still there
+ *   meanwhile    what is written while the groups that pin the oldest segment write theirs
  *
- * With the default, 64 MiB, and segments of 16 MiB: up to L = 128 MiB this is 96 MiB + 2 L, beyond it
- * 32 MiB + 2.5 L. So there is room for L + 32 MiB, or for L / 2 + 96 MiB, of writing meanwhile before
+ * With the default, 64 MiB, and segments of 16 MiB: while H is that, this is 96 MiB + 2 L at most, beyond it
+ * 64 MiB + 2 L + F / 2. So there is room for L + 32 MiB, or for L / 2 + 64 MiB, of writing meanwhile before
  * 3 L + 128 MiB is full. For that a snapshot has to be written at least twice as fast as the log grows: when
- * a quarter of H more is held back than should be, it is written as fast as the disk allows, and the next one
- * does not wait for its mark. And as H bytes of log go between two snapshots of all groups, which are L = 2 H
- * at most once H grows with the state, they cost at most twice what is written to the log anyway.
+ * a quarter of H more is held back than should be, it is written as fast as the disk allows, and the next
+ * ones do not wait for it. And as H bytes of log go between two snapshots of all groups, these cost about as
+ * much as is written to the log anyway; twice as much where one group has all the data.
  *
  * All groups that write pin the oldest segment, so their snapshots come in a round that frees all of H at
  * once. The journal keeps those files for the next H bytes, unless room is short. */
@@ -45,6 +46,7 @@ static void snapshots_maybe_closed(struct snapshots *s)
     take_end(s);
     fetch_end(s);
     serve_end(s);
+    ensure_slow(s->buried == 0);
     s->close_cb(s->close_ctx);
 }
 
@@ -112,13 +114,17 @@ static uint64_t snapshots_hold(const struct snapshots *s)
 {
     const struct node *n = s->node;
     uint64_t states = 0;
+    uint64_t largest = 0;
     for (uint32_t i = 0; i < n->seat_count; i++) {
         struct state *state = n->seats[i].replica == NULL ? NULL : replica_state(n->seats[i].replica);
         uint64_t file = s->marked[n->seats[i].shard].words.bytes;
         uint64_t bytes = state == NULL ? 0 : state_bytes(state);
-        states += bytes > file ? bytes : file;
+        bytes = bytes > file ? bytes : file;
+        states += bytes;
+        largest = bytes > largest ? bytes : largest;
     }
-    return s->hold_bytes > states / 2 ? s->hold_bytes : states / 2;
+    uint64_t hold = states - largest / 2;
+    return s->hold_bytes > hold ? s->hold_bytes : hold;
 }
 
 void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapfile_id *id,
@@ -151,6 +157,9 @@ static void snapshots_end_reuse(struct snapshots *s)
 void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 {
     snapshots_end_reuse(s); /* it may be room that was missing */
+    if (now_ms < s->retry_at_ms) {
+        return;
+    }
     s->retry_ms = s->retry_ms == 0 ? SNAPSHOT_RETRY_MS : s->retry_ms * 2;
     s->retry_ms = s->retry_ms < SNAPSHOT_RETRY_MS_MAX ? s->retry_ms : SNAPSHOT_RETRY_MS_MAX;
     s->look_ms = now_ms + s->retry_ms;
@@ -343,6 +352,8 @@ static uint64_t snapshots_spare(const struct snapshots *s, struct replica *r)
     uint64_t least = (replica_memory(r) - bytes) / LOG_SPARE_SHARE;
     uint64_t n = status->last + 1 - status->whole;
     uint64_t of_size = bytes <= least ? n : least / (bytes / n + 1);
+    uint64_t fit = bytes <= LOG_SPARE_BYTES ? spare : LOG_SPARE_BYTES / (bytes / n + 1);
+    spare = fit < spare ? fit : spare;
     return of_size > spare ? of_size : spare;
 }
 
@@ -483,17 +494,18 @@ static void snapshots_take_pinning(struct snapshots *s, uint64_t now_ms)
     s->look_ms = now_ms + SNAPSHOT_LOOK_MS;
 }
 
-/* A round that is urgent goes on with the next group while those before it are ending. One that gives way to
- * a fetch, or cannot be taken, is left to snapshots_take_pinning(). */
+/* A round that is urgent goes on with the next groups while those before them are under way. One that gives
+ * way to a fetch, or cannot be taken, is left to snapshots_take_pinning(); so are all on a full disk, where
+ * each must fit into what the one before has left. */
 static void snapshots_take_ahead(struct snapshots *s, uint64_t now_ms)
 {
     uint32_t group = 0;
-    bool is_pinned = journal_pinned_by(s->node->journal, 0, &group);
-    while (is_pinned && take_has(s, group)) {
-        is_pinned = journal_pinned_by(s->node->journal, group + 1, &group);
-    }
-    if (is_pinned && !serve_has(s, group, now_ms)) {
-        (void)snapshots_try(s, group, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms);
+    bool goes_on = take_has_room(s) && node_disk_health(s->node) != DISK_FULL && snapshots_are_urgent(s);
+    for (uint32_t from = 0; goes_on && journal_pinned_by(s->node->journal, from, &group); from = group + 1) {
+        if (!take_has(s, group)) {
+            goes_on = !serve_has(s, group, now_ms) &&
+                      snapshots_try(s, group, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms) && take_has_room(s);
+        }
     }
 }
 
@@ -611,7 +623,7 @@ void snapshots_turn(struct snapshots *s, uint64_t now_ms)
     serve_turn(s, now_ms);
     if (take_is_idle(s) && now_ms >= s->look_ms) {
         snapshots_look(s, now_ms);
-    } else if (now_ms >= s->look_ms && s->asked_n == 0 && take_has_room(s) && snapshots_are_urgent(s)) {
+    } else if (now_ms >= s->look_ms && s->asked_n == 0) {
         snapshots_take_ahead(s, now_ms);
     }
     if (take_is_idle(s) && now_ms >= s->retry_at_ms) {

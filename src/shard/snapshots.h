@@ -1,9 +1,9 @@
 /* snapshots.h - the snapshots of a node's replicas: taken, sent, received, loaded, removed.
  *
- * Taking (snapshot_take.c): one is written at a time. The loop freezes a view and hands it to jobs that write
- * the file, a few MiB each; when the file is published and its mark is durable in the journal, the group
- * forgets what it stands for, the journal lets go and the older file is removed. A group's turn comes when
- * the journal holds back more than it may (the group that pins its oldest segment), or when asked for.
+ * Taking (snapshot_take.c): one at a time, unless it is urgent. The loop freezes a view and hands it to jobs
+ * that write the file, a few MiB each; when the file is published and its mark is durable in the journal, the
+ * group forgets what it stands for, the journal lets go and the older file is removed. A group's turn comes
+ * when the journal holds back more than it may (the group that pins its oldest segment), or when asked for.
  *
  * Sending (snapshot_serve.c): a leader whose follower is too far behind sends MESSAGE_SNAPSHOT, again and
  * again. The follower fetches: it asks the leader's node for one piece after the other (frames FETCH and

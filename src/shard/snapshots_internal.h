@@ -36,10 +36,12 @@ enum take_state {
 
 struct take {
     struct snapshot_job job;
+    struct take *next;
     enum take_state state;
     struct replica *replica; /* NULL: forgotten, or not wanted any more; then nothing comes of it */
     struct snapfile_id id;
     struct group_snapshot about;
+    uint64_t state_bytes; /* what the state took in memory; the file is about as large, or smaller */
     struct snapshot_writer *writer;
     struct snapfile file;
     struct buf block;            /* on its way to the file */
@@ -61,7 +63,8 @@ struct take {
 /* A take is under way until its mark is durable and its view closed. */
 bool take_is_idle(const struct snapshots *s);             /* none is */
 bool take_has(const struct snapshots *s, uint32_t group); /* one of that group is */
-bool take_has_room(const struct snapshots *s);            /* not too many are, and none works on its file */
+bool take_is_writing(const struct snapshots *s);          /* one works on its file */
+bool take_has_room(const struct snapshots *s); /* not too many are, nor is too much being written */
 /* There is room, and none of that group is under way. False: it has nothing to take, or memory is out. */
 bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t now_ms) MUST_CHECK;
 void take_turn(struct snapshots *s, uint64_t now_ms); /* a slice of closing each view, the next job */
@@ -168,7 +171,7 @@ struct snapshots {
     struct snapshot_marked *marked; /* by group */
     uint32_t *asked;                /* by group: the pace of the one that was asked for; 0: none was */
     uint32_t asked_n;
-    struct take takes[SNAPSHOT_TAKES_MAX];
+    struct take *takes; /* newest first */
     struct fetch fetch;
     struct serving served[SNAPSHOT_SERVED_MAX];
     uint64_t look_ms;     /* no take begins before */
@@ -203,7 +206,8 @@ uint64_t snapshots_trailing_bytes(const struct snapshots *s);
 /* The journal holds back so much that no snapshot may be written slowly. */
 bool snapshots_are_urgent(const struct snapshots *s);
 
-/* An attempt failed: the next begins after a pause that doubles each time. */
+/* An attempt failed: the next begins after a pause that doubles each time. Attempts that fail together
+ * count as one. */
 void snapshots_pause(struct snapshots *s, uint64_t now_ms);
 
 #endif

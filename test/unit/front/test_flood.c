@@ -1,4 +1,6 @@
-/* test_flood.c - a node of many shards under writes without a rest, in virtual time: snapshots keep up. */
+/* test_flood.c - a node of many shards under writes without a rest, in virtual time: snapshots keep up, and
+ * the log in memory stays short. */
+#include "base/log.h"
 #include "base/rng.h"
 #include "shard/snapshots_internal.h"
 #include "unit/front/ask.h"
@@ -11,6 +13,7 @@
 #define WRITE_MS    100u /* of the journal */
 #define HOLD_BYTES  (256u << 10)
 #define VALUE_WORDS 32u
+#define LARGE_BYTES (64u << 10)
 
 /* Puts one value after the other under a key of its own. */
 struct writer {
@@ -66,11 +69,11 @@ static void flood_a_moment(void)
     pass_ms(world, 1);
 }
 
-static unsigned marks_on_their_way(void)
+static unsigned takes_in(enum take_state state)
 {
     unsigned n = 0;
-    for (unsigned i = 0; i < SNAPSHOT_TAKES_MAX; i++) {
-        n += world->hosts[1].node->snapshots->takes[i].state == TAKE_MARKING;
+    for (const struct take *t = world->hosts[1].node->snapshots->takes; t != NULL; t = t->next) {
+        n += t->state == state;
     }
     return n;
 }
@@ -90,6 +93,31 @@ START_TEST(an_urgent_round_of_snapshots_does_not_wait_for_each_mark)
 }
 END_TEST
 
+static void flood_until_many_are_written(void)
+{
+    while (takes_in(TAKE_WRITING) < SHARDS / 2) {
+        flood_a_moment();
+    }
+}
+
+/* Else the pause would be doubled for each, to a minute, while the journal grows. */
+START_TEST(snapshots_that_fail_together_cost_one_pause)
+{
+    const struct host *h = &world->hosts[1];
+    const struct snapshots_stats *stats = snapshots_stats(h->node->snapshots);
+    log_set_level(LOG_ERROR);
+    flood_until_many_are_written();
+    while (stats->failed < SHARDS / 4) {
+        memdisk_fail_call(h->files, 0, DKV_IO);
+        flood_a_moment();
+    }
+    ck_assert_uint_le(h->node->snapshots->retry_at_ms, node_now(h->node) + SNAPSHOT_RETRY_MS);
+    while (stats->taken < 2 * SHARDS) {
+        flood_a_moment();
+    }
+}
+END_TEST
+
 static void check_value(const struct writer *w)
 {
     struct node *n = world->hosts[1].node;
@@ -102,9 +130,9 @@ static void check_value(const struct writer *w)
     ck_assert_uint_ge(number, w->acknowledged);
 }
 
-START_TEST(a_node_that_ends_with_several_marks_on_their_way_loses_nothing)
+START_TEST(a_node_that_ends_with_many_snapshots_on_their_way_loses_nothing)
 {
-    while (marks_on_their_way() < 2 + (unsigned)_i / 3) {
+    while (takes_in(_i % 2 == 0 ? TAKE_WRITING : TAKE_MARKING) < 2 + 3 * ((unsigned)_i / 6)) {
         flood_a_moment();
     }
     if (_i % 3 == 0) {
@@ -123,6 +151,97 @@ START_TEST(a_node_that_ends_with_several_marks_on_their_way_loses_nothing)
 }
 END_TEST
 
+/* ---- large values, one after the other ---------------------------------------------------------------- */
+
+static void begin_large(uint32_t shards, uint64_t snapshot_bytes)
+{
+    world = world_new(11, 1, 1, shards);
+    world->segment_bytes = 1 << 20;
+    world->snapshot_bytes = snapshot_bytes;
+    world->trailing_entries = 0; /* as many as usual */
+    world_start(world, 1);
+    pass_ms(world, 5000);
+}
+
+/* Under so many keys in turn. */
+static void put_large(unsigned keys, uint64_t bytes)
+{
+    static uint64_t value[LARGE_BYTES / 8];
+    for (unsigned i = 0; i < bytes / LARGE_BYTES; i++) {
+        char key[16];
+        struct asked a;
+        snprintf(key, sizeof key, "k%u", i % keys);
+        for (size_t k = 0; k < LARGE_BYTES / 8; k++) {
+            value[k] = rng_next(&world->rng);
+        }
+        struct request p = put(key, "");
+        p.value = slice_of(value, sizeof value);
+        ask(world, 1, &p, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+    }
+}
+
+static uint64_t logs_in_memory(void)
+{
+    const struct node *n = world->hosts[1].node;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < n->seat_count; i++) {
+        bytes += group_log_bytes(replica_group(n->seats[i].replica));
+    }
+    return bytes;
+}
+
+static void snapshot_all(void)
+{
+    node_snapshot_all(world->hosts[1].node);
+    pass_ms(world, 10000);
+}
+
+START_TEST(many_shards_keep_no_more_log_behind_their_snapshots_than_a_few)
+{
+    begin_large(64, UINT32_MAX);
+    put_large(1024, 2 * SNAPSHOT_TRAILING_ALL_BYTES);
+    ck_assert_uint_gt(logs_in_memory(), 2 * SNAPSHOT_TRAILING_ALL_BYTES);
+    snapshot_all();
+    ck_assert_uint_le(logs_in_memory(), SNAPSHOT_TRAILING_ALL_BYTES);
+    ck_assert_uint_gt(logs_in_memory(), SNAPSHOT_TRAILING_ALL_BYTES / 2);
+}
+END_TEST
+
+START_TEST(a_busy_shard_among_many_keeps_as_much_as_one_of_a_few)
+{
+    begin_large(64, UINT32_MAX);
+    put_large(1, 5 * SNAPSHOT_TRAILING_BYTES);
+    snapshot_all();
+    ck_assert_uint_gt(logs_in_memory(), SNAPSHOT_TRAILING_BYTES - 2 * LARGE_BYTES);
+    ck_assert_uint_lt(logs_in_memory(), SNAPSHOT_TRAILING_BYTES + 2 * LARGE_BYTES);
+}
+END_TEST
+
+START_TEST(large_entries_that_nobody_lacks_leave_the_memory_before_a_snapshot)
+{
+    begin_large(1, UINT32_MAX);
+    put_large(1, 2 * LOG_SPARE_BYTES);
+    ck_assert_uint_eq(snapshots_stats(world->hosts[1].node->snapshots)->taken, 0);
+    ck_assert_uint_le(logs_in_memory(), LOG_SPARE_BYTES / 8 * 9 + 2 * LARGE_BYTES);
+    ck_assert_uint_gt(logs_in_memory(), LOG_SPARE_BYTES / 8 * 7);
+}
+END_TEST
+
+START_TEST(snapshots_of_several_shards_write_about_as_much_as_the_log)
+{
+    const uint64_t stored = 16 << 20;
+    const uint64_t round = stored + 4 * EVENTS_BYTES_MAX;
+    begin_large(4, 1 << 20);
+    const struct snapshots_stats *stats = snapshots_stats(world->hosts[1].node->snapshots);
+    put_large(stored / LARGE_BYTES, 2 * round);
+    uint64_t before = stats->written;
+    put_large(stored / LARGE_BYTES, 4 * round);
+    ck_assert_uint_lt(stats->written - before, 4 * round / 2 * 3);
+    ck_assert_uint_gt(stats->written - before, 4 * round / 2);
+}
+END_TEST
+
 Suite *flood_suite(void)
 {
     Suite *s = suite_create("flood");
@@ -130,8 +249,16 @@ Suite *flood_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, an_urgent_round_of_snapshots_does_not_wait_for_each_mark);
-    tcase_add_loop_test(t, a_node_that_ends_with_several_marks_on_their_way_loses_nothing, 0,
-                        3 * (SNAPSHOT_TAKES_MAX - 1));
+    tcase_add_test(t, snapshots_that_fail_together_cost_one_pause);
+    tcase_add_loop_test(t, a_node_that_ends_with_many_snapshots_on_their_way_loses_nothing, 0, 30);
+    suite_add_tcase(s, t);
+    t = tcase_create("large");
+    tcase_set_timeout(t, 120);
+    tcase_add_checked_fixture(t, NULL, teardown);
+    tcase_add_test(t, many_shards_keep_no_more_log_behind_their_snapshots_than_a_few);
+    tcase_add_test(t, a_busy_shard_among_many_keeps_as_much_as_one_of_a_few);
+    tcase_add_test(t, large_entries_that_nobody_lacks_leave_the_memory_before_a_snapshot);
+    tcase_add_test(t, snapshots_of_several_shards_write_about_as_much_as_the_log);
     suite_add_tcase(s, t);
     return s;
 }
