@@ -2,8 +2,8 @@
  *
  * The pool is first in, first out, and a write of the journal must find a free thread behind any number of
  * jobs. So jobs wait here, and only a few runners are in the pool. A runner takes one job after the other
- * until none waits, without asking the loop: under overload that has a turn every 50 ms, and many short jobs
- * would each wait for one.
+ * without asking the loop: under overload that has a turn every 50 ms, and many short jobs would each wait
+ * for one. After some it goes to the end of the pool's queue, for lookups may hold the other threads.
  *
  *   submit --> waiting --> runner: work --> finished --> loop: done
  *
@@ -57,7 +57,7 @@ static void jobs_on_run(uv_work_t *runner)
 {
     struct net_jobs *j = runner->data;
     struct job *job;
-    while ((job = queue_pop(j, &j->waiting)) != NULL) {
+    for (unsigned n = 0; n < NET_JOBS_IN_A_ROW && (job = queue_pop(j, &j->waiting)) != NULL; n++) {
         job->work(job);
         queue_push(j, &j->finished, job);
         uv_async_send(&j->bell);
@@ -96,7 +96,7 @@ static void jobs_on_ran(uv_work_t *runner, int status)
     (void)status; /* never canceled */
     struct net_jobs *j = runner->data;
     runner->data = NULL;
-    if (!queue_is_empty(j, &j->waiting)) { /* it came after the runner's last look */
+    if (!queue_is_empty(j, &j->waiting)) {
         jobs_run(j);
     }
     jobs_on_bell(&j->bell); /* the loop would not stay for the bell alone */

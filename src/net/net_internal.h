@@ -28,7 +28,8 @@
 
 /* Jobs in the pool at a time. It has four threads by default; a job may keep its one for long, and the others
  * are for the journal's writes, for making its files and for lookups. */
-#define NET_JOBS_AT_ONCE 2u
+#define NET_JOBS_AT_ONCE  2u
+#define NET_JOBS_IN_A_ROW 16u /* then the thread is given back */
 
 /* Oldest first, linked by their backend field. */
 struct job_queue {

@@ -391,7 +391,7 @@ void take_forget(struct snapshots *s, struct replica *r)
             *replica_image(r) = (struct image){0};
             s->buried += image_memory(&t->orphan);
         }
-        if (t->replica == r) {
+        if (t->replica == r || t->replica == NULL) { /* or it was canceled in this turn */
             t->replica = NULL;
             take_go_on(s, t, 0); /* if no job is on its way: nobody may call take_turn() any more */
         }

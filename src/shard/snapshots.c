@@ -157,7 +157,7 @@ static void snapshots_end_reuse(struct snapshots *s)
 void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 {
     snapshots_end_reuse(s); /* it may be room that was missing */
-    if (now_ms < s->retry_at_ms) {
+    if (s->retry_ms != 0 && now_ms < s->retry_at_ms) {
         return;
     }
     s->retry_ms = s->retry_ms == 0 ? SNAPSHOT_RETRY_MS : s->retry_ms * 2;
@@ -424,15 +424,21 @@ static bool snapshots_try(struct snapshots *s, uint32_t group, uint32_t pace, ui
            (node_disk_lets_snapshot(s->node, r) || snapshots_shrinks(s, r)) && take_begin(s, r, pace, now_ms);
 }
 
-/* Of those that were asked for, the first that has something to take. */
-static void snapshots_take_asked(struct snapshots *s, uint64_t now_ms)
+/* Of those that were asked for, the first that has something to take; with many, as many as there is room
+ * for. One whose group has another under way stays asked for. */
+static void snapshots_take_asked(struct snapshots *s, bool many, uint64_t now_ms)
 {
-    bool begun = false;
-    for (uint32_t group = 0; group < s->groups && !begun; group++) {
+    for (uint32_t group = 0; group < s->groups && s->asked_n > 0; group++) {
         uint32_t pace = s->asked[group];
+        if (pace == 0 || take_has(s, group)) {
+            continue;
+        }
+        if (many ? !take_has_room(s) : !take_is_idle(s)) {
+            return;
+        }
         s->asked[group] = 0;
-        s->asked_n -= pace != 0;
-        begun = pace != 0 && snapshots_try(s, group, pace, now_ms);
+        s->asked_n--;
+        (void)snapshots_try(s, group, pace, now_ms);
     }
 }
 
@@ -494,17 +500,20 @@ static void snapshots_take_pinning(struct snapshots *s, uint64_t now_ms)
     s->look_ms = now_ms + SNAPSHOT_LOOK_MS;
 }
 
-/* A round that is urgent goes on with the next groups while those before them are under way. One that gives
- * way to a fetch, or cannot be taken, is left to snapshots_take_pinning(); so are all on a full disk, where
- * each must fit into what the one before has left. */
+/* A round that is urgent goes on with the next groups while those before them are under way; first those that
+ * were asked for. One that gives way to a fetch, or cannot be taken, is left to snapshots_take_pinning(). On
+ * a full disk none goes ahead: each must fit into what the one before has left. */
 static void snapshots_take_ahead(struct snapshots *s, uint64_t now_ms)
 {
+    if (!take_has_room(s) || node_disk_health(s->node) == DISK_FULL || !snapshots_are_urgent(s)) {
+        return;
+    }
+    snapshots_take_asked(s, true, now_ms);
     uint32_t group = 0;
-    bool goes_on = take_has_room(s) && node_disk_health(s->node) != DISK_FULL && snapshots_are_urgent(s);
-    for (uint32_t from = 0; goes_on && journal_pinned_by(s->node->journal, from, &group); from = group + 1) {
-        if (!take_has(s, group)) {
-            goes_on = !serve_has(s, group, now_ms) &&
-                      snapshots_try(s, group, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms) && take_has_room(s);
+    for (uint32_t from = 0; journal_pinned_by(s->node->journal, from, &group); from = group + 1) {
+        if (!take_has(s, group) && (!take_has_room(s) || serve_has(s, group, now_ms) ||
+                                    !snapshots_try(s, group, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms))) {
+            return;
         }
     }
 }
@@ -601,7 +610,7 @@ static void snapshots_shrink(struct snapshots *s, uint64_t now_ms)
 static void snapshots_look(struct snapshots *s, uint64_t now_ms)
 {
     if (s->asked_n > 0) {
-        snapshots_take_asked(s, now_ms);
+        snapshots_take_asked(s, false, now_ms);
     } else {
         snapshots_take_pinning(s, now_ms);
     }
@@ -623,7 +632,7 @@ void snapshots_turn(struct snapshots *s, uint64_t now_ms)
     serve_turn(s, now_ms);
     if (take_is_idle(s) && now_ms >= s->look_ms) {
         snapshots_look(s, now_ms);
-    } else if (now_ms >= s->look_ms && s->asked_n == 0) {
+    } else if (now_ms >= s->look_ms) {
         snapshots_take_ahead(s, now_ms);
     }
     if (take_is_idle(s) && now_ms >= s->retry_at_ms) {

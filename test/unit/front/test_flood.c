@@ -100,6 +100,17 @@ static void flood_until_many_are_written(void)
     }
 }
 
+/* One after the other they would never keep up, and as they come first, no others would be taken. */
+START_TEST(snapshots_that_are_asked_for_go_together_too_when_it_is_urgent)
+{
+    struct node *n = world->hosts[1].node;
+    while (takes_in(TAKE_WRITING) < SHARDS / 2) {
+        node_snapshot_all(n);
+        flood_a_moment();
+    }
+}
+END_TEST
+
 /* Else the pause would be doubled for each, to a minute, while the journal grows. */
 START_TEST(snapshots_that_fail_together_cost_one_pause)
 {
@@ -249,6 +260,7 @@ Suite *flood_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, an_urgent_round_of_snapshots_does_not_wait_for_each_mark);
+    tcase_add_test(t, snapshots_that_are_asked_for_go_together_too_when_it_is_urgent);
     tcase_add_test(t, snapshots_that_fail_together_cost_one_pause);
     tcase_add_loop_test(t, a_node_that_ends_with_many_snapshots_on_their_way_loses_nothing, 0, 30);
     suite_add_tcase(s, t);

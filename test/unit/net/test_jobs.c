@@ -2,6 +2,7 @@
 #include "fixture.h"
 
 #include "base/jobs.h"
+#include "net/net_internal.h"
 
 #include <check.h>
 #include <stdatomic.h>
@@ -126,7 +127,7 @@ static uv_sem_t worked;
 /* The first two hold the threads until all are submitted. */
 static void on_work_when_all_wait(struct job *job)
 {
-    while (atomic_load(&met) < TASKS) {
+    while (atomic_load(&met) < NET_JOBS_IN_A_ROW) {
         uv_sleep(1);
     }
     on_work(job);
@@ -139,14 +140,14 @@ START_TEST(jobs_do_not_wait_for_a_turn_of_the_loop)
     atomic_store(&met, 0);
     ck_assert_int_eq(uv_sem_init(&worked, 0), 0);
     loop_thread = uv_thread_self();
-    left = TASKS;
-    struct task tasks[TASKS];
-    for (int i = 0; i < TASKS; i++) {
+    left = NET_JOBS_IN_A_ROW;
+    struct task tasks[NET_JOBS_IN_A_ROW];
+    for (unsigned i = 0; i < NET_JOBS_IN_A_ROW; i++) {
         tasks[i] = (struct task){.job = {.work = on_work_when_all_wait, .done = on_done}};
         net_jobs(net)->ops->submit(net_jobs(net), &tasks[i].job);
         atomic_fetch_add(&met, 1);
     }
-    for (int i = 0; i < TASKS; i++) {
+    for (unsigned i = 0; i < NET_JOBS_IN_A_ROW; i++) {
         uv_sem_wait(&worked);
     }
     net_run(net);
@@ -159,12 +160,18 @@ END_TEST
 /* Jobs that hold their threads until they are released. */
 static atomic_bool released;
 
-static void on_hold(struct job *job)
+static void on_hold_thread(uv_work_t *work)
 {
-    CONTAINER(job, struct task, job)->sum = 500500;
+    (void)work;
     while (!atomic_load(&released)) {
         uv_sleep(1);
     }
+}
+
+static void on_hold(struct job *job)
+{
+    CONTAINER(job, struct task, job)->sum = 500500;
+    on_hold_thread(NULL);
 }
 
 static void on_written(struct disk_write *req, dkv_err err)
@@ -200,6 +207,49 @@ START_TEST(a_write_does_not_wait_behind_any_number_of_jobs)
     net_disk_close(disk);
     fixture_free(net);
     fixture_rmdir(dir);
+}
+END_TEST
+
+static void on_release(uv_work_t *work)
+{
+    (void)work;
+    atomic_store(&released, true);
+}
+
+static void on_work_a_moment(struct job *job)
+{
+    (void)job;
+    uv_sleep(1);
+}
+
+static void on_done_again_until_released(struct job *job)
+{
+    if (!atomic_load(&released)) {
+        net_jobs(net)->ops->submit(net_jobs(net), job);
+    } else if (--left == 0) {
+        net_stop(net);
+    }
+}
+
+START_TEST(jobs_without_end_let_others_into_a_pool_that_is_full)
+{
+    net = fixture_loop();
+    atomic_store(&released, false);
+    uv_work_t lookups[2];
+    uv_work_t write;
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(uv_queue_work(&net->loop, &lookups[i], on_hold_thread, NULL), 0);
+    }
+    left = TASKS;
+    struct job jobs[TASKS];
+    for (int i = 0; i < TASKS; i++) {
+        jobs[i] = (struct job){.work = on_work_a_moment, .done = on_done_again_until_released};
+        net_jobs(net)->ops->submit(net_jobs(net), &jobs[i]);
+    }
+    ck_assert_int_eq(uv_queue_work(&net->loop, &write, on_release, NULL), 0);
+    net_run(net);
+    ck_assert_uint_eq(left, 0);
+    fixture_free(net);
 }
 END_TEST
 
@@ -315,6 +365,7 @@ Suite *jobs_suite(void)
     tcase_add_test(t, jobs_run_at_the_same_time);
     tcase_add_test(t, jobs_do_not_wait_for_a_turn_of_the_loop);
     tcase_add_test(t, a_write_does_not_wait_behind_any_number_of_jobs);
+    tcase_add_test(t, jobs_without_end_let_others_into_a_pool_that_is_full);
     tcase_add_test(t, a_done_does_not_wait_for_the_jobs_behind_it);
     tcase_add_test(t, files_are_written_published_and_removed_by_several_jobs_at_a_time);
     suite_add_tcase(s, t);
