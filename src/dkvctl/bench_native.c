@@ -26,6 +26,7 @@ struct native_call {
 /* How many of --clients one client stands for; no more than it sends requests for without waiting. */
 static uint64_t native_share(const struct bench *b)
 {
+    ensure(b->node_count > 0);
     uint64_t share = b->ctl->consistency == READ_LINEARIZABLE ? b->node_count : 1;
     uint64_t most = b->pipeline < CONN_INFLIGHT_MAX ? CONN_INFLIGHT_MAX / b->pipeline : 1;
     return share < most ? share : most;
@@ -52,6 +53,7 @@ static bool native_open(struct bench *b)
     road->bench = b;
     uint64_t share = native_share(b);
     road->client_count = (b->clients + share - 1) / share;
+    ensure(road->client_count > 0);
     road->clients = mem_zalloc(road->client_count, sizeof(struct client *));
     road->calls = mem_zalloc(b->slot_count, sizeof road->calls[0]);
     if (road->clients == NULL || road->calls == NULL) {

@@ -77,7 +77,9 @@ static void chaos_begin_event(struct chaos *c, struct slice name, struct slice w
     chaos_close_event(c);
     load_mark(c->load);
     memcpy(e.name, name.data, name.len < sizeof e.name ? name.len : sizeof e.name - 1);
-    memcpy(e.whom, whom.data, whom.len < sizeof e.whom ? whom.len : sizeof e.whom - 1);
+    if (whom.len > 0) {
+        memcpy(e.whom, whom.data, whom.len < sizeof e.whom ? whom.len : sizeof e.whom - 1);
+    }
     buf_put(&c->events, slice_of(&e, sizeof e));
 }
 

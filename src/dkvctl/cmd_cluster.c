@@ -618,7 +618,7 @@ static void down_end_up(const struct ctl *ctl, const char *dir)
 
 static int down_run(const struct ctl *ctl, const char *dir)
 {
-    struct local l;
+    struct local l = {0};
     struct buf why = {0};
     int lock = -1;
     dkv_err err = DKV_LOCKED;

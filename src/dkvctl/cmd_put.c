@@ -79,7 +79,7 @@ static int put_take_key(struct ctl *ctl, const struct arg_input *in, struct requ
 /* Read the value, and send it all. */
 static int put_send(struct ctl *ctl, const struct arg_input *in, struct put *p, struct request *req)
 {
-    struct reply rep;
+    struct reply rep = {0};
     int code = data_value_read(ctl, &p->value, in->operands == 2 ? in->argv[2] : NULL);
     if (code == CTL_GO) {
         req->op = OP_PUT;

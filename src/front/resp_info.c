@@ -294,14 +294,13 @@ static void command_put_arguments(const struct resp_out *out, const char *takes)
     resp_put_text(out, "arguments");
     resp_put_array(out, n);
     for (; n > 0; n--) {
-        const uint8_t *end = memchr(left.data, ' ', left.len);
-        size_t len = end == NULL ? left.len : (size_t)(end - left.data);
+        struct slice name;
+        slice_cut(&left, ' ', &name);
         resp_put_map(out, 2);
         resp_put_text(out, "name");
-        resp_put_bytes(out, slice_of(left.data, len));
+        resp_put_bytes(out, name);
         resp_put_text(out, "type");
         resp_put_text(out, "string");
-        left = end == NULL ? slice_of(NULL, 0) : slice_of(end + 1, left.len - len - 1);
     }
 }
 

@@ -39,6 +39,7 @@ static inline struct pack_head pack_long_head(struct slice in)
     if (head.kind == PACK_BOOL) {
         head.number = type & 1;
     } else if (head.kind == PACK_SIGNED) {
+        /* NOLINTNEXTLINE(*.UndefinedBinaryOperatorResult): in the table each of them has a size */
         uint64_t sign = UINT64_C(1) << (8 * size - 1);
         head.kind = (head.number & sign) == 0 ? PACK_NUMBER : PACK_SIGNED;
         head.number = (head.number ^ sign) - sign;

@@ -165,6 +165,7 @@ static uint8_t *answers_slot(const struct answers_one *one, uint32_t i)
 
 static struct answers_slot answers_read_slot(const struct answers_one *one, uint32_t i)
 {
+    ensure(one->bytes != NULL);
     struct reader in = reader_of(slice_of(answers_slot(one, i), ANSWERS_SLOT_BYTES));
     struct answers_slot s = {.time = reader_u64(&in)};
     s.sequence = reader_u64(&in);

@@ -311,7 +311,7 @@ static dkv_err snapshot_take_item(const struct snapshot_reader *r, struct reader
         return DKV_CORRUPT;
     }
     struct slice both = reader_bytes(in, key_len + value_len);
-    if (!reader_ok(in)) {
+    if (both.data == NULL) { /* a key is never empty */
         return DKV_CORRUPT;
     }
     item->key = slice_of(both.data, key_len);
