@@ -202,8 +202,8 @@ enum disk_health node_disk_health(const struct node *n);
 void node_explain_disk(const struct node *n, struct buf *out);
 
 /* A leader here is to refuse clients' writes: for node_explain_disk(), and nobody could take it over. Those
- * that add nothing, such as deletes, are the way out of a full disk: until half of the floor is used up,
- * which snapshots and other nodes' entries need, or the journal has no room. */
+ * that add nothing, such as deletes, are the way out of a full disk: until they have used up half of the
+ * floor, the rest of which snapshots and other nodes' entries need, or the journal has no room. */
 bool node_refuses_writes(const struct node *n, bool adding);
 
 /* What is known of the state of that shard's replica here (shard/drift.h); all zero: there is none. */

@@ -87,6 +87,7 @@ static void disk_judge(struct node *n, uint64_t now_ms)
         snapshots_have_room(n->snapshots);
     } else if (health == DISK_FULL) {
         journal_set_reserve(n->journal, 0);
+        d->held = journal_held(n->journal);
     }
     d->health = health;
     d->since_ms = now_ms;
@@ -100,11 +101,22 @@ enum disk_health node_disk_health(const struct node *n)
     return n->health.health;
 }
 
+/* Puts may take far more than half of the floor before a look sees it. Deletes are the only way out then, so
+ * they are refused only for what the journal has taken since. */
 bool node_refuses_writes(const struct node *n, bool adding)
 {
     const struct node_disk *d = &n->health;
-    bool scarce = journal_is_crowded(n->journal) || d->free < d->floor / 2;
-    return d->health == DISK_FULL && (scarce || (adding && node_now(n) >= d->since_ms + DISK_LEAVE_MS));
+    if (d->health != DISK_FULL) {
+        return false;
+    }
+    if (journal_is_crowded(n->journal)) {
+        return true;
+    }
+    bool scarce = d->free < d->floor / 2;
+    if (adding) {
+        return scarce || node_now(n) >= d->since_ms + DISK_LEAVE_MS;
+    }
+    return scarce && journal_held(n->journal) > d->held + d->floor / 2;
 }
 
 void node_explain_disk(const struct node *n, struct buf *out)
@@ -255,6 +267,9 @@ void node_disk_turn(struct node *n, uint64_t now_ms)
     pace_turn(&d->pace, journal_writing(n->journal), now_ms, disk_limit(n));
     disk_look(n, now_ms);
     disk_judge(n, now_ms);
+    if (d->health == DISK_FULL && (!node_refuses_writes(n, true) || journal_held(n->journal) < d->held)) {
+        d->held = journal_held(n->journal);
+    }
     if (d->health != DISK_WELL && now_ms >= d->turn_ms) {
         d->turn_ms = now_ms + DISK_TURN_MS;
         disk_hand_over(n, now_ms);

@@ -58,6 +58,7 @@ struct node_disk {
     uint64_t free;                         /* at the last look, in the tighter one, */
     uint64_t floor;                        /* of which so much must be free */
     uint64_t files_free;                   /* then, for snapshots */
+    uint64_t held;                         /* while full: the least the journal held since puts are refused */
     uint64_t turn_ms;                      /* when it is next looked after, while not well */
     struct disk_peer peers[NODES_MAX + 1]; /* by node id */
     bool closing;

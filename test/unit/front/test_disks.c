@@ -82,6 +82,30 @@ START_TEST(below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_ser
 }
 END_TEST
 
+START_TEST(deletes_get_half_of_the_floor_however_little_puts_have_left)
+{
+    struct asked a;
+    struct request d = {.op = OP_DELETE, .key = slice_str("k")};
+    world = world_new(11, 1, 1, 1);
+    world->floor.bytes = 16 * world->segment_bytes;
+    world->snapshot_bytes = SNAPSHOT_BYTES;
+    world_start(world, 1);
+    pass_ms(world, 5000);
+    leave_room(1, world->floor.bytes / 2 - 1);
+    pass_ms(world, 2000);
+    ck_assert_int_eq(put_at(1, "k", &a), DKV_NO_SPACE);
+    uint64_t before = world_disk_bytes(world->hosts[1].disk);
+    uint64_t used = 0;
+    do {
+        ck_assert_uint_lt(used, world->floor.bytes);
+        leave_room(1, world->floor.bytes / 2 - 1); /* so the journal is never crowded */
+        ask(world, 1, &d, &a);
+        used = world_disk_bytes(world->hosts[1].disk) - before;
+    } while (a.reply.err != DKV_NO_SPACE);
+    ck_assert_uint_ge(used, world->floor.bytes / 2 - world->segment_bytes);
+}
+END_TEST
+
 START_TEST(deletes_on_a_full_disk_make_its_snapshots_smaller)
 {
     static uint64_t value[60000];
@@ -505,6 +529,7 @@ Suite *disks_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_served);
+    tcase_add_test(t, deletes_get_half_of_the_floor_however_little_puts_have_left);
     tcase_add_test(t, deletes_on_a_full_disk_make_its_snapshots_smaller);
     tcase_add_test(t, leaders_leave_a_full_disk_and_no_write_is_refused);
     tcase_add_test(t, leaders_stay_and_refuse_where_every_disk_is_full);
