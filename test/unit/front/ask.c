@@ -4,6 +4,7 @@
 #include "proto/pack.h"
 
 #include <check.h>
+#include <stdio.h>
 
 static void asked_read_page(struct asked *a, struct slice body)
 {
@@ -49,6 +50,23 @@ void ask(struct world *w, uint32_t node, const struct request *request, struct a
         world_step(w, w->now_ms + 1);
     }
     ck_assert(a->done);
+}
+
+void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes)
+{
+    static uint64_t value[VALUE_BYTES_MAX / 8];
+    struct rng rng = {.state = w->now_ms};
+    for (unsigned i = 0; i < keys; i++) {
+        struct asked a;
+        char key[16];
+        snprintf(key, sizeof key, "k%u", i);
+        for (size_t k = 0; k < bytes / 8; k++) {
+            value[k] = rng_next(&rng);
+        }
+        struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(value, bytes)};
+        ask(w, node, &p, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+    }
 }
 
 static struct world *running_with(uint32_t nodes, uint32_t shards, uint64_t segment_bytes)

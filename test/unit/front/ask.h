@@ -23,6 +23,9 @@ void asked_done(struct router_call *call, const struct reply *reply);
 /* Ask that node and let time pass until it answers. */
 void ask(struct world *w, uint32_t node, const struct request *request, struct asked *a);
 
+/* Put so many keys, k0 and on, through that node, each with a value that does not compress. */
+void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes);
+
 /* A cluster in which every shard has a leader. */
 struct world *running(uint32_t nodes, uint32_t shards);
 

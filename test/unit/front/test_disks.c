@@ -325,24 +325,6 @@ START_TEST(a_busy_shard_leaves_others_their_share_of_a_slow_disk)
 }
 END_TEST
 
-/* Put values that do not compress under so many keys, one after the other. */
-static void put_noise(uint32_t node, unsigned keys, size_t bytes)
-{
-    static uint64_t value[VALUE_BYTES_MAX / 8];
-    struct rng rng = {.state = world->now_ms};
-    for (unsigned i = 0; i < keys; i++) {
-        struct asked a;
-        char key[16];
-        snprintf(key, sizeof key, "k%u", i);
-        for (size_t k = 0; k < bytes / 8; k++) {
-            value[k] = rng_next(&rng);
-        }
-        struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(value, bytes)};
-        ask(world, node, &p, &a);
-        ck_assert_int_eq(a.reply.err, DKV_OK);
-    }
-}
-
 static const struct group_status *status_at(uint32_t node)
 {
     return replica_status(node_replica(world->hosts[node].node, SHARD));
@@ -354,12 +336,12 @@ START_TEST(a_leader_whose_disk_is_behind_the_others_takes_snapshots)
     begin(3, 0);
     uint32_t leader = world_leader(world, SHARD);
     world->hosts[leader].write_ms = 100;
-    put_noise(leader, 3, 8);
+    put_noise(world, leader, 3, 8);
     uint64_t index = applied(leader);
     ck_assert_uint_lt(status_at(leader)->stored, index);
     node_snapshot_now(world->hosts[leader].node, SHARD);
     node_turn(world->hosts[leader].node);
-    put_noise(leader, 1, 8);
+    put_noise(world, leader, 1, 8);
     pass_ms(world, 100 * (uint64_t)_i); /* the power goes at any point of it */
     ck_assert(_i < 9 || status_at(leader)->snapshot >= index);
     world_kill(world, leader, true);
@@ -378,7 +360,7 @@ START_TEST(the_journal_keeps_its_files_for_reuse_until_the_disk_is_full)
     world_start(world, 1);
     pass_ms(world, 5000);
     while (status_at(1)->snapshot == 0) {
-        put_noise(1, 1, 4096);
+        put_noise(world, 1, 1, 4096);
     }
     pass_ms(world, 2000);
     ck_assert_uint_gt(world_disk_bytes(world->hosts[1].disk), 8 << 20);
@@ -397,8 +379,8 @@ START_TEST(the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks)
     world->snapshot_bytes = 2 << 20;
     world_start(world, 1);
     pass_ms(world, 5000);
-    put_noise(1, 320, 128 << 10);
-    put_noise(1, 320, 128 << 10);
+    put_noise(world, 1, 320, 128 << 10);
+    put_noise(world, 1, 320, 128 << 10);
     pass_ms(world, 2000);
     ck_assert_uint_gt(world_disk_bytes(world->hosts[1].disk), 20 << 20);
     struct request d = {.op = OP_DELETE_PREFIX, .key = slice_str("k"), .shard = SHARD};
@@ -418,9 +400,9 @@ static uint32_t snapshot_ahead_of_a_follower(void)
     world = running_large(3, SHARD);
     uint32_t leader = world_leader(world, SHARD);
     uint32_t slow = leader % 3 + 1;
-    put_noise(leader, 160, 256 << 10);
+    put_noise(world, leader, 160, 256 << 10);
     world->hosts[slow].write_ms = 2000;
-    put_noise(leader, 60, 256 << 10);
+    put_noise(world, leader, 60, 256 << 10);
     node_snapshot_now(world->hosts[leader].node, SHARD);
     return slow;
 }
@@ -445,7 +427,7 @@ START_TEST(a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with)
     uint32_t slow = snapshot_ahead_of_a_follower();
     uint32_t leader = world_leader(world, SHARD);
     for (int i = 0; i < 100; i++) {
-        put_noise(leader, 1, 8);
+        put_noise(world, leader, 1, 8);
         pass_ms(world, 5);
     }
     ck_assert_uint_gt(status_at(leader)->snapshot, status_at(slow)->last + 20);

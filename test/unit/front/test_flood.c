@@ -143,7 +143,7 @@ static void check_value(const struct writer *w)
 
 START_TEST(a_node_that_ends_with_many_snapshots_on_their_way_loses_nothing)
 {
-    while (takes_in(_i % 2 == 0 ? TAKE_WRITING : TAKE_MARKING) < 2 + 3 * ((unsigned)_i / 6)) {
+    while (takes_in(_i % 2 == 0 ? TAKE_WRITING : TAKE_MARKING) < 2 + (unsigned)_i / 6) {
         flood_a_moment();
     }
     if (_i % 3 == 0) {
@@ -177,18 +177,8 @@ static void begin_large(uint32_t shards, uint64_t snapshot_bytes)
 /* Under so many keys in turn. */
 static void put_large(unsigned keys, uint64_t bytes)
 {
-    static uint64_t value[LARGE_BYTES / 8];
-    for (unsigned i = 0; i < bytes / LARGE_BYTES; i++) {
-        char key[16];
-        struct asked a;
-        snprintf(key, sizeof key, "k%u", i % keys);
-        for (size_t k = 0; k < LARGE_BYTES / 8; k++) {
-            value[k] = rng_next(&world->rng);
-        }
-        struct request p = put(key, "");
-        p.value = slice_of(value, sizeof value);
-        ask(world, 1, &p, &a);
-        ck_assert_int_eq(a.reply.err, DKV_OK);
+    for (uint64_t done = 0; done < bytes; done += (uint64_t)keys * LARGE_BYTES) {
+        put_noise(world, 1, keys, LARGE_BYTES);
     }
 }
 
@@ -262,7 +252,7 @@ Suite *flood_suite(void)
     tcase_add_test(t, an_urgent_round_of_snapshots_does_not_wait_for_each_mark);
     tcase_add_test(t, snapshots_that_are_asked_for_go_together_too_when_it_is_urgent);
     tcase_add_test(t, snapshots_that_fail_together_cost_one_pause);
-    tcase_add_loop_test(t, a_node_that_ends_with_many_snapshots_on_their_way_loses_nothing, 0, 30);
+    tcase_add_loop_test(t, a_node_that_ends_with_many_snapshots_on_their_way_loses_nothing, 0, 6 * 13);
     suite_add_tcase(s, t);
     t = tcase_create("large");
     tcase_set_timeout(t, 120);

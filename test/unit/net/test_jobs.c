@@ -53,12 +53,12 @@ static void on_done(struct job *job)
     }
 }
 
-static void submit_all(struct task *tasks, unsigned n, unsigned again)
+static void submit_all(struct task *tasks, unsigned n, job_work work, unsigned again)
 {
     loop_thread = uv_thread_self();
     left = n;
     for (unsigned i = 0; i < n; i++) {
-        tasks[i] = (struct task){.job = {.work = on_work, .done = on_done}, .again = again};
+        tasks[i] = (struct task){.job = {.work = work, .done = on_done}, .again = again};
         net_jobs(net)->ops->submit(net_jobs(net), &tasks[i].job);
         ck_assert_uint_eq(tasks[i].done, 0); /* never from inside the call */
     }
@@ -68,7 +68,7 @@ START_TEST(every_job_is_done_once_on_the_loop_after_its_work)
 {
     net = fixture_loop();
     struct task tasks[TASKS];
-    submit_all(tasks, TASKS, 2);
+    submit_all(tasks, TASKS, on_work, 2);
     net_run(net);
     for (unsigned i = 0; i < TASKS; i++) {
         ck_assert_uint_eq(tasks[i].done, 3);
@@ -81,7 +81,7 @@ START_TEST(jobs_submitted_before_and_while_the_loop_stops_are_done)
 {
     net = fixture_loop();
     struct task tasks[TASKS];
-    submit_all(tasks, TASKS, 0);
+    submit_all(tasks, TASKS, on_work, 0);
     net_stop(net);
     struct task late = {.job = {.work = on_work, .done = on_done}, .again = 3};
     left++;
@@ -109,13 +109,8 @@ START_TEST(jobs_run_at_the_same_time)
 {
     net = fixture_loop();
     atomic_store(&met, 0);
-    loop_thread = uv_thread_self();
-    left = 2;
     struct task tasks[2];
-    for (int i = 0; i < 2; i++) {
-        tasks[i] = (struct task){.job = {.work = on_meet, .done = on_done}};
-        net_jobs(net)->ops->submit(net_jobs(net), &tasks[i].job);
-    }
+    submit_all(tasks, 2, on_meet, 0);
     net_run(net);
     ck_assert_uint_eq(left, 0);
     fixture_free(net);
@@ -139,14 +134,9 @@ START_TEST(jobs_do_not_wait_for_a_turn_of_the_loop)
     net = fixture_loop();
     atomic_store(&met, 0);
     ck_assert_int_eq(uv_sem_init(&worked, 0), 0);
-    loop_thread = uv_thread_self();
-    left = NET_JOBS_IN_A_ROW;
     struct task tasks[NET_JOBS_IN_A_ROW];
-    for (unsigned i = 0; i < NET_JOBS_IN_A_ROW; i++) {
-        tasks[i] = (struct task){.job = {.work = on_work_when_all_wait, .done = on_done}};
-        net_jobs(net)->ops->submit(net_jobs(net), &tasks[i].job);
-        atomic_fetch_add(&met, 1);
-    }
+    submit_all(tasks, NET_JOBS_IN_A_ROW, on_work_when_all_wait, 0);
+    atomic_store(&met, NET_JOBS_IN_A_ROW);
     for (unsigned i = 0; i < NET_JOBS_IN_A_ROW; i++) {
         uv_sem_wait(&worked);
     }
@@ -192,13 +182,8 @@ START_TEST(a_write_does_not_wait_behind_any_number_of_jobs)
     ck_assert_int_eq(net_disk_open(net, dir, &disk, &why), DKV_OK);
     ck_assert_int_eq(disk->ops->create(disk, "f", &f), DKV_OK);
     atomic_store(&released, false);
-    loop_thread = uv_thread_self();
-    left = TASKS;
     struct task tasks[TASKS];
-    for (int i = 0; i < TASKS; i++) {
-        tasks[i] = (struct task){.job = {.work = on_hold, .done = on_done}};
-        net_jobs(net)->ops->submit(net_jobs(net), &tasks[i].job);
-    }
+    submit_all(tasks, TASKS, on_hold, 0);
     struct disk_write req = {.data = slice_of("x", 1), .cb = on_written};
     f->ops->write(f, &req);
     net_run(net);
