@@ -23,9 +23,10 @@
  * before the log behind it is gone. */
 #define PIECE_BYTES (8u << 10)
 
-/* What a node's two directories may hold of one group and in all, when nothing goes on. */
+/* What a node's two directories may hold when nothing goes on: files of one group, and segments beyond those
+ * that the journal may hold back. */
 #define SNAPSHOTS_MAX 2u
-#define SEGMENTS_MAX  24u
+#define SEGMENTS_MORE 17u
 
 void sim_trace(const struct sim *s, const char *format, ...)
 {
@@ -185,14 +186,19 @@ static void run_check_states(const struct sim *s)
     }
 }
 
+/* By the rule at the head of shard/snapshots.c. Keys and values are few here: the files decide. */
 static void run_check_disks(const struct sim *s)
 {
     const struct world *w = s->world;
     for (uint32_t i = 1; i <= w->node_count; i++) {
-        size_t files = world_disk_files(w->hosts[i].files);
-        size_t segments = world_disk_files(w->hosts[i].disk);
-        if (files > SNAPSHOTS_MAX * w->map->shard_count + 1 || segments > SEGMENTS_MAX) {
-            sim_violation(s, "node %u holds on to %zu segments and %zu snapshot files", i, segments, files);
+        struct world_usage snapshots = world_disk_usage(w->hosts[i].files);
+        size_t segments = world_disk_usage(w->hosts[i].disk).files;
+        uint64_t hold = snapshots.bytes - snapshots.largest / 2;
+        hold = hold > w->snapshot_bytes ? hold : w->snapshot_bytes;
+        if (snapshots.files > SNAPSHOTS_MAX * w->map->shard_count + 1 ||
+            segments > hold / w->segment_bytes + SEGMENTS_MORE) {
+            sim_violation(s, "node %u holds on to %zu segments and %zu snapshot files of %llu bytes", i,
+                          segments, snapshots.files, (unsigned long long)snapshots.bytes);
         }
     }
 }

@@ -104,9 +104,13 @@ void world_wipe(struct world *w, uint32_t id);
 /* A client's connection to its port; it may be given up by closing it. NULL: nobody listens. */
 struct stream *world_connect(struct world *w, uint32_t id);
 
-/* Of one of its directories: bytes of all files, and how many there are. */
-uint64_t world_disk_bytes(struct memdisk *m);
-size_t world_disk_files(struct memdisk *m);
+/* What is in one of its directories. */
+struct world_usage {
+    size_t files;
+    uint64_t bytes;   /* of all of them */
+    uint64_t largest; /* bytes of one */
+};
+struct world_usage world_disk_usage(struct memdisk *m);
 
 /* Go to the next event and carry it out; false when now would pass until_ms (then now is until_ms). */
 bool world_step(struct world *w, uint64_t until_ms);

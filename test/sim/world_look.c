@@ -1,34 +1,23 @@
 /* world_look.c - what there is to see of a world, for those who judge it. */
 #include "sim/world.h"
 
-uint64_t world_disk_bytes(struct memdisk *m)
+struct world_usage world_disk_usage(struct memdisk *m)
 {
     struct disk *d = memdisk_disk(m);
     struct buf names = {0};
-    uint64_t sum = 0;
+    struct world_usage usage = {0};
     dkv_err err = d->ops->list(d, &names);
     ensure(err == DKV_OK);
     for (size_t at = 0; at < names.len;) {
         const char *name = (const char *)names.data + at;
-        sum += memdisk_get(m, name).len;
+        uint64_t bytes = memdisk_get(m, name).len;
+        usage.files++;
+        usage.bytes += bytes;
+        usage.largest = bytes > usage.largest ? bytes : usage.largest;
         at += strlen(name) + 1;
     }
     buf_fini(&names);
-    return sum;
-}
-
-size_t world_disk_files(struct memdisk *m)
-{
-    struct disk *d = memdisk_disk(m);
-    struct buf names = {0};
-    size_t n = 0;
-    dkv_err err = d->ops->list(d, &names);
-    ensure(err == DKV_OK);
-    for (size_t i = 0; i < names.len; i++) {
-        n += names.data[i] == '\0';
-    }
-    buf_fini(&names);
-    return n;
+    return usage;
 }
 
 struct replica *world_replica(const struct world *w, uint32_t node, uint32_t shard)

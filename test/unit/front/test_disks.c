@@ -37,7 +37,7 @@ static void teardown(void)
 static void leave_room(uint32_t node, uint64_t bytes)
 {
     struct memdisk *d = world->hosts[node].disk;
-    memdisk_limit(d, bytes == UINT64_MAX ? bytes : world_disk_bytes(d) + bytes);
+    memdisk_limit(d, bytes == UINT64_MAX ? bytes : world_disk_usage(d).bytes + bytes);
 }
 
 static dkv_err put_at(uint32_t node, const char *key, struct asked *a)
@@ -94,13 +94,13 @@ START_TEST(deletes_get_half_of_the_floor_however_little_puts_have_left)
     leave_room(1, world->floor.bytes / 2 - 1);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(1, "k", &a), DKV_NO_SPACE);
-    uint64_t before = world_disk_bytes(world->hosts[1].disk);
+    uint64_t before = world_disk_usage(world->hosts[1].disk).bytes;
     uint64_t used = 0;
     do {
         ck_assert_uint_lt(used, world->floor.bytes);
         leave_room(1, world->floor.bytes / 2 - 1); /* so the journal is never crowded */
         ask(world, 1, &d, &a);
-        used = world_disk_bytes(world->hosts[1].disk) - before;
+        used = world_disk_usage(world->hosts[1].disk).bytes - before;
     } while (a.reply.err != DKV_NO_SPACE);
     ck_assert_uint_ge(used, world->floor.bytes / 2 - world->segment_bytes);
 }
@@ -129,7 +129,7 @@ START_TEST(deletes_on_a_full_disk_make_its_snapshots_smaller)
     }
     node_snapshot_all(world->hosts[1].node);
     pass_ms(world, 2000);
-    uint64_t before = world_disk_bytes(world->hosts[1].files);
+    uint64_t before = world_disk_usage(world->hosts[1].files).bytes;
     leave_room(1, FLOOR - 1000);
     pass_ms(world, 2000);
     struct request d = {.op = OP_DELETE_PREFIX, .key = slice_str("k"), .shard = SHARD};
@@ -137,7 +137,7 @@ START_TEST(deletes_on_a_full_disk_make_its_snapshots_smaller)
     ck_assert_int_eq(a.reply.err, DKV_OK);
     pass_ms(world, 2000);
     ck_assert_uint_gt(before, 14000000);
-    ck_assert_uint_lt(world_disk_bytes(world->hosts[1].files), before / 2);
+    ck_assert_uint_lt(world_disk_usage(world->hosts[1].files).bytes, before / 2);
 }
 END_TEST
 
@@ -363,10 +363,10 @@ START_TEST(the_journal_keeps_its_files_for_reuse_until_the_disk_is_full)
         put_noise(world, 1, 1, 4096);
     }
     pass_ms(world, 2000);
-    ck_assert_uint_gt(world_disk_bytes(world->hosts[1].disk), 8 << 20);
+    ck_assert_uint_gt(world_disk_usage(world->hosts[1].disk).bytes, 8 << 20);
     leave_room(1, FLOOR - 1000);
     pass_ms(world, 3000);
-    ck_assert_uint_le(world_disk_bytes(world->hosts[1].disk), 3 << 20);
+    ck_assert_uint_le(world_disk_usage(world->hosts[1].disk).bytes, 3 << 20);
     ck_assert(node_disk_health(world->hosts[1].node) == DISK_WELL);
 }
 END_TEST
@@ -382,7 +382,7 @@ START_TEST(the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks)
     put_noise(world, 1, 320, 128 << 10);
     put_noise(world, 1, 320, 128 << 10);
     pass_ms(world, 2000);
-    ck_assert_uint_gt(world_disk_bytes(world->hosts[1].disk), 20 << 20);
+    ck_assert_uint_gt(world_disk_usage(world->hosts[1].disk).bytes, 20 << 20);
     struct request d = {.op = OP_DELETE_PREFIX, .key = slice_str("k"), .shard = SHARD};
     do {
         ask(world, 1, &d, &a);
@@ -390,7 +390,7 @@ START_TEST(the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks)
     } while (a.reply.more);
     node_snapshot_now(world->hosts[1].node, SHARD);
     pass_ms(world, 3000);
-    ck_assert_uint_le(world_disk_bytes(world->hosts[1].disk), 6 << 20);
+    ck_assert_uint_le(world_disk_usage(world->hosts[1].disk).bytes, 6 << 20);
 }
 END_TEST
 

@@ -47,7 +47,7 @@ static void let_drift(uint32_t node)
     struct state_item item;
     struct host *h = &world->hosts[node];
     const struct state *state = replica_state(node_replica(h->node, SHARD));
-    memdisk_limit(h->files, world_disk_bytes(h->files));
+    memdisk_limit(h->files, world_disk_usage(h->files).bytes);
     ck_assert_int_eq(state_get(state, slice_str("key"), &item), DKV_OK);
     uint8_t *last = (uint8_t *)(uintptr_t)item.value.data + item.value.len - 1;
     *last ^= 1u;

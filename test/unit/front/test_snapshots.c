@@ -339,8 +339,8 @@ START_TEST(overwriting_for_long_keeps_the_directories_small)
         fill(FEW);
         pass(100);
         for (uint32_t id = 1; id <= 3; id++) {
-            uint64_t used =
-                world_disk_bytes(world->hosts[id].disk) + world_disk_bytes(world->hosts[id].files);
+            uint64_t used = world_disk_usage(world->hosts[id].disk).bytes +
+                            world_disk_usage(world->hosts[id].files).bytes;
             ck_assert_msg(used <= bound, "node %u uses %u of %u bytes", id, (unsigned)used, (unsigned)bound);
         }
     }
