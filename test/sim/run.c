@@ -14,7 +14,9 @@
 #define SETTLE_MS      60000u      /* for everything to be well again */
 #define DISK_FLOOR     (32u << 10) /* of every other cluster; full disks are left less or more than that */
 #define BALANCE_MS     1000u
-#define DRIFT_CHECK_MS 600u
+#define SHARDS_FEW     3u      /* at most, of three clusters in four, */
+#define SHARDS_MANY    24u     /* and of the others */
+#define DRIFT_CHECK_MS 600u    /* of a few; many are checked less often, or their logs would never all rest */
 #define STEPS_MAX      100000u /* at one moment */
 #define FAR_MS         45u     /* to a far node, one way: answers take longer than a heartbeat */
 #define STEP_MS        2u      /* clients and faults act this often */
@@ -239,13 +241,13 @@ static void run_make(struct sim *s)
     uint32_t nodes = 3 + (uint32_t)rng_below(&s->rng, 5);
     nodes = rng_below(&s->rng, 2) == 0 ? 3 : nodes;
     uint32_t replicas = nodes >= 5 && rng_below(&s->rng, 3) == 0 ? 5 : 3;
-    uint32_t shards = 1 + (uint32_t)rng_below(&s->rng, 3);
+    uint32_t shards = 1 + (uint32_t)rng_below(&s->rng, (seed >> 34) % 4 == 0 ? SHARDS_MANY : SHARDS_FEW);
     s->world = world_new(seed, nodes, replicas, shards);
     s->world->guards_off = s->options.guards_off;
     s->world->snapshot_bytes = s->world->segment_bytes * (3 + rng_below(&s->rng, 5));
     s->world->trailing_entries = 1 + (uint32_t)rng_below(&s->rng, 40);
     s->world->piece_bytes = PIECE_BYTES << rng_below(&s->rng, 4);
-    s->world->drift_check_ms = DRIFT_CHECK_MS;
+    s->world->drift_check_ms = DRIFT_CHECK_MS * ((shards + SHARDS_FEW - 1) / SHARDS_FEW);
     s->world->floor.bytes = (seed >> 32) % 2 * DISK_FLOOR;
     s->world->heartbeat_ms = (seed >> 33) % 2 == 0 ? WORLD_HEARTBEAT_MS : WORLD_HEARTBEAT_MS / 2;
     s->world->appends_bytes = 1u << (10 + rng_below(&s->rng, 6));
