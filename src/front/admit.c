@@ -180,11 +180,17 @@ bool admit_disk(struct router_call *call, struct replica *replica)
     const struct node *n = call->router->config.node;
     const struct group_status *s = replica_status(replica);
     bool adding = admit_is_adding(&call->request) || call->request.op == OP_LOCK;
-    if (!node_refuses_writes(n, adding) || !s->ready || s->transferring) {
+    bool here = node_refuses_writes(n, adding);
+    if (!(here || (adding && node_majority_is_full(n, replica))) || !s->ready || s->transferring) {
         return true;
     }
     struct buf why = {0};
-    node_explain_disk(n, &why);
+    if (here) {
+        node_explain_disk(n, &why);
+    } else {
+        buf_printf(&why, "the disks of most nodes of shard %u are full (--disk-floor)",
+                   replica_shard(replica));
+    }
     buf_put_text(&why, node_refuses_writes(n, false) ? ": writes are refused"
                                                      : ": puts are refused, deletes make room");
     admit_refuse(call, DKV_NO_SPACE, &why);

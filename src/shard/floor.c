@@ -7,6 +7,9 @@ uint64_t floor_bytes(const struct floor_rule *rule, uint64_t total)
 {
     uint64_t part = total / 100 * rule->percent;
     part = part < FLOOR_PART_MAX ? part : FLOOR_PART_MAX;
+    if (part > 0 && part < FLOOR_PART_MIN && total >= 4 * FLOOR_PART_MIN) {
+        part = FLOOR_PART_MIN;
+    }
     return part > rule->bytes ? part : rule->bytes;
 }
 

@@ -12,14 +12,17 @@
 #include <stdint.h>
 
 #define FLOOR_LOOK_MS    250u
+#define FLOOR_LOOK_PART  16u
 #define FLOOR_WELL_LOOKS 4u
-#define FLOOR_PART_MAX   (UINT64_C(4) << 30) /* a large disk that is nearly full may have room for years */
+#define FLOOR_PART_MIN   (UINT64_C(128) << 20) /* puts under way and two segments fit into half of it */
+#define FLOOR_PART_MAX   (UINT64_C(4) << 30)   /* a large disk, nearly full, may have room for years */
 #define PACE_HOLD_MS     10000u
 
-/* --disk-floor: the larger of both; both 0: none. */
+/* --disk-floor: the larger of both; both 0: none. A part is no more than FLOOR_PART_MAX, and no less than
+ * FLOOR_PART_MIN where the disk has four times that. */
 struct floor_rule {
     uint64_t bytes;
-    unsigned percent; /* of the file system, up to FLOOR_PART_MAX */
+    unsigned percent; /* of the file system */
 };
 
 /* Bytes that must be free where there are total. */

@@ -206,6 +206,9 @@ void node_explain_disk(const struct node *n, struct buf *out);
  * floor, the rest of which snapshots and other nodes' entries need, or the journal has no room. */
 bool node_refuses_writes(const struct node *n, bool adding);
 
+/* That leader is to refuse what adds to the data: every majority of its voters has a full disk in it. */
+bool node_majority_is_full(const struct node *n, struct replica *r);
+
 /* What is known of the state of that shard's replica here (shard/drift.h); all zero: there is none. */
 struct drift_status;
 void node_drift(const struct node *n, uint32_t shard, struct drift_status *out);

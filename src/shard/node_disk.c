@@ -9,12 +9,109 @@
 #include "shard/reconcile.h"
 #include "shard/snapshots.h"
 
-/* ---- looking ------------------------------------------------------------------------------------------ */
-
 static bool disk_has_floor(const struct node *n)
 {
     return n->config.floor.bytes > 0 || n->config.floor.percent > 0;
 }
+
+/* ---- what others say ---------------------------------------------------------------------------------- */
+
+/* False: the answer makes no sense. Of an older version that says nothing of its disk: it is well. */
+static bool disk_read_health(struct slice body, enum disk_health *health)
+{
+    struct pack_doc *doc = pack_doc_new();
+    const struct pack_value *root = NULL;
+    struct slice word;
+    bool read = doc != NULL && pack_parse(doc, body, &root) == DKV_OK;
+    *health = DISK_WELL;
+    if (read && pack_get_bytes(pack_find(root, "disk"), &word) && !slice_eq(word, slice_str("well"))) {
+        *health = slice_eq(word, slice_str("full")) ? DISK_FULL : DISK_SLOW;
+    }
+    pack_doc_free(doc);
+    return read;
+}
+
+static void disk_on_health(struct forward *f, const struct reply *reply)
+{
+    struct disk_peer *p = CONTAINER(f, struct disk_peer, ask);
+    enum disk_health health = DISK_WELL;
+    bool answered = reply->err == DKV_OK && disk_read_health(reply->value, &health);
+    p->asked = false;
+    p->well = answered && health == DISK_WELL;
+    p->heard_ms = node_now(p->node);
+    if (answered) {
+        p->node->health.full_peers -= p->full;
+        p->full = health == DISK_FULL;
+        p->node->health.full_peers += p->full;
+    }
+}
+
+static void disk_ask(struct node *n, uint32_t id, uint64_t now_ms)
+{
+    struct disk_peer *p = &n->health.peers[id];
+    if (p->asked || now_ms < p->not_before || !node_is_up(n, id)) {
+        return;
+    }
+    p->node = n;
+    p->not_before = now_ms + DISK_ASK_MS;
+    p->ask = (struct forward){
+        .node = id, .request = {.op = OP_HEALTH}, .deadline_ms = now_ms + DISK_ASK_MS, .cb = disk_on_health};
+    p->asked = node_forward(n, &p->ask) == DKV_OK;
+}
+
+/* Also those that were asked a moment ago. */
+static void disk_ask_all(struct node *n, uint64_t now_ms)
+{
+    const struct map *map = node_map(n);
+    for (uint32_t i = 0; i < map->node_count; i++) {
+        uint32_t id = map->nodes[i].id;
+        if (id != n->config.self) {
+            n->health.peers[id].not_before = now_ms;
+            disk_ask(n, id, now_ms);
+        }
+    }
+}
+
+/* Has that other node said lately that its disk is well? Asks it again if it is time to: look again soon. */
+static bool node_disk_is_well_at(struct node *n, uint32_t id, uint64_t now_ms)
+{
+    const struct disk_peer *p = &n->health.peers[id];
+    disk_ask(n, id, now_ms);
+    return p->well && now_ms < p->heard_ms + DISK_FRESH_MS && node_is_up(n, id);
+}
+
+struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms)
+{
+    uint64_t ids[REPLICAS_MAX];
+    struct disk_voters out = {.all = group_voters(replica_group(seat->replica), ids)};
+    for (size_t i = 0; i < out.all; i++) {
+        const struct map_replica *r = map_replica(map_shard(node_map(n), seat->shard), ids[i]);
+        if (r != NULL && r->node != n->config.self) {
+            bool well = node_disk_is_well_at(n, r->node, now_ms);
+            out.well += well;
+            out.ill += !well && n->health.peers[r->node].heard_ms + DISK_FRESH_MS > now_ms;
+        }
+    }
+    return out;
+}
+
+bool node_majority_is_full(const struct node *n, struct replica *r)
+{
+    if (n->health.full_peers == 0 || !disk_has_floor(n)) {
+        return false; /* without a floor there are no looks, so nobody would hear that they have room again */
+    }
+    uint64_t ids[REPLICAS_MAX];
+    const struct map_shard *shard = map_shard(node_map(n), replica_shard(r));
+    size_t all = group_voters(replica_group(r), ids);
+    size_t full = n->health.health == DISK_FULL;
+    for (size_t i = 0; i < all; i++) {
+        const struct map_replica *voter = map_replica(shard, ids[i]);
+        full += voter != NULL && n->health.peers[voter->node].full && node_is_up(n, voter->node);
+    }
+    return 2 * full >= all;
+}
+
+/* ---- looking ------------------------------------------------------------------------------------------ */
 
 static void disk_look_work(struct job *job)
 {
@@ -36,6 +133,16 @@ static void disk_on_looked(struct job *job)
     }
 }
 
+static uint64_t disk_growth(const struct node *n)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < n->seat_count; i++) {
+        struct replica *r = n->seats[i].replica;
+        sum += r == NULL ? 0 : snapshots_growth(n->snapshots, r);
+    }
+    return sum;
+}
+
 /* Of the two directories, which are on one file system or not, the one that has less above its floor. */
 static void disk_weigh(struct node *n)
 {
@@ -47,7 +154,23 @@ static void disk_weigh(struct node *n)
     d->free = files_are_tighter ? d->files.free : d->journal.free;
     d->floor = floors[files_are_tighter];
     d->files_free = d->files.free;
-    floor_look(&d->level, d->free, d->floor);
+    if (!d->early || d->free < d->floor) { /* a full disk is not well again any sooner */
+        floor_look(&d->level, d->free, d->floor);
+    }
+    d->growth = d->level.below || d->health == DISK_FULL ? disk_growth(n) : 0;
+}
+
+static uint64_t disk_written(const struct node *n)
+{
+    return journal_stats(n->journal)->bytes + snapshots_stats(n->snapshots)->written;
+}
+
+/* By the clock alone a flood could take all of a small floor unseen, and leave nothing for deletes. */
+static bool disk_look_is_due(const struct node *n, uint64_t now_ms)
+{
+    const struct node_disk *d = &n->health;
+    uint64_t written = disk_written(n) - d->look_bytes;
+    return now_ms >= d->look_ms || (d->floor > 0 && written > d->floor / FLOOR_LOOK_PART);
 }
 
 static void disk_look(struct node *n, uint64_t now_ms)
@@ -59,12 +182,17 @@ static void disk_look(struct node *n, uint64_t now_ms)
         n->config.on_fatal(n->config.ctx, FATAL_STORAGE, "the data directory was removed");
     }
     d->looked = false;
-    if (!disk_has_floor(n) || d->looking || now_ms < d->look_ms) {
+    if (!disk_has_floor(n) || d->looking || !disk_look_is_due(n, now_ms)) {
         return;
+    }
+    if (disk_written(n) > d->look_bytes || d->full_peers > 0) {
+        disk_ask_all(n, now_ms);
     }
     d->node = n;
     d->looking = true;
-    d->look_ms = now_ms + FLOOR_LOOK_MS;
+    d->early = now_ms < d->look_ms;
+    d->look_ms = d->early ? d->look_ms : now_ms + FLOOR_LOOK_MS;
+    d->look_bytes = disk_written(n);
     d->job = (struct job){.work = disk_look_work, .done = disk_on_looked};
     n->config.jobs->ops->submit(n->config.jobs, &d->job);
 }
@@ -91,6 +219,7 @@ static void disk_judge(struct node *n, uint64_t now_ms)
     }
     d->health = health;
     d->since_ms = now_ms;
+    d->since_bytes = journal_stats(n->journal)->bytes;
     log_warn("event=disk state=%s free=%llu floor=%llu journal_crowded=%d", disk_health_name(health),
              (unsigned long long)d->free, (unsigned long long)d->floor, journal_is_crowded(n->journal));
     n->config.on_change(n->config.ctx);
@@ -101,7 +230,7 @@ enum disk_health node_disk_health(const struct node *n)
     return n->health.health;
 }
 
-/* Puts may take far more than half of the floor before a look sees it. Deletes are the only way out then, so
+/* Puts that were under way may take far more than half of the floor. Deletes are the only way out then, so
  * they are refused only for what the journal has taken since. */
 bool node_refuses_writes(const struct node *n, bool adding)
 {
@@ -114,7 +243,8 @@ bool node_refuses_writes(const struct node *n, bool adding)
     }
     bool scarce = d->free < d->floor / 2;
     if (adding) {
-        return scarce || node_now(n) >= d->since_ms + DISK_LEAVE_MS;
+        return scarce || node_now(n) >= d->since_ms + DISK_LEAVE_MS ||
+               journal_stats(n->journal)->bytes > d->since_bytes + d->floor / DISK_LEAVE_PART;
     }
     return scarce && journal_held(n->journal) > d->held + d->floor / 2;
 }
@@ -139,66 +269,6 @@ void node_explain_disk(const struct node *n, struct buf *out)
                    n->identity.name);
         break;
     }
-}
-
-/* ---- what others say ---------------------------------------------------------------------------------- */
-
-/* Of an older version that says nothing of its disk: it is well. */
-static bool disk_read_health(struct slice body)
-{
-    struct pack_doc *doc = pack_doc_new();
-    const struct pack_value *root = NULL;
-    struct slice word;
-    bool well = doc != NULL && pack_parse(doc, body, &root) == DKV_OK;
-    if (well && pack_get_bytes(pack_find(root, "disk"), &word)) {
-        well = slice_eq(word, slice_str("well"));
-    }
-    pack_doc_free(doc);
-    return well;
-}
-
-static void disk_on_health(struct forward *f, const struct reply *reply)
-{
-    struct disk_peer *p = CONTAINER(f, struct disk_peer, ask);
-    p->asked = false;
-    p->well = reply->err == DKV_OK && disk_read_health(reply->value);
-    p->heard_ms = node_now(p->node);
-}
-
-static void disk_ask(struct node *n, uint32_t id, uint64_t now_ms)
-{
-    struct disk_peer *p = &n->health.peers[id];
-    if (p->asked || now_ms < p->not_before || !node_is_up(n, id)) {
-        return;
-    }
-    p->node = n;
-    p->not_before = now_ms + DISK_ASK_MS;
-    p->ask = (struct forward){
-        .node = id, .request = {.op = OP_HEALTH}, .deadline_ms = now_ms + DISK_ASK_MS, .cb = disk_on_health};
-    p->asked = node_forward(n, &p->ask) == DKV_OK;
-}
-
-/* Has that other node said lately that its disk is well? Asks it again if it is time to: look again soon. */
-static bool node_disk_is_well_at(struct node *n, uint32_t id, uint64_t now_ms)
-{
-    const struct disk_peer *p = &n->health.peers[id];
-    disk_ask(n, id, now_ms);
-    return p->well && now_ms < p->heard_ms + DISK_FRESH_MS && node_is_up(n, id);
-}
-
-struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms)
-{
-    uint64_t ids[REPLICAS_MAX];
-    struct disk_voters out = {.all = group_voters(replica_group(seat->replica), ids)};
-    for (size_t i = 0; i < out.all; i++) {
-        const struct map_replica *r = map_replica(map_shard(node_map(n), seat->shard), ids[i]);
-        if (r != NULL && r->node != n->config.self) {
-            bool well = node_disk_is_well_at(n, r->node, now_ms);
-            out.well += well;
-            out.ill += !well && n->health.peers[r->node].heard_ms + DISK_FRESH_MS > now_ms;
-        }
-    }
-    return out;
 }
 
 /* ---- handing over ------------------------------------------------------------------------------------- */
@@ -267,7 +337,8 @@ void node_disk_turn(struct node *n, uint64_t now_ms)
     pace_turn(&d->pace, journal_writing(n->journal), now_ms, disk_limit(n));
     disk_look(n, now_ms);
     disk_judge(n, now_ms);
-    if (d->health == DISK_FULL && (!node_refuses_writes(n, true) || journal_held(n->journal) < d->held)) {
+    if (d->health == DISK_FULL &&
+        (now_ms < d->since_ms + DISK_DRAIN_MS || journal_held(n->journal) < d->held)) {
         d->held = journal_held(n->journal);
     }
     if (d->health != DISK_WELL && now_ms >= d->turn_ms) {
@@ -305,7 +376,11 @@ bool node_disk_lets_snapshot(const struct node *n, struct replica *r)
     }
     const struct state *state = replica_state(r);
     uint64_t bytes = state == NULL ? 0 : state_bytes(state);
-    return bytes < d->files_free && (bytes < journal_held(n->journal) || group_lacks(replica_group(r)));
+    if (group_lacks(replica_group(r))) {
+        return bytes < d->files_free;
+    }
+    uint64_t stays = snapshots_growth(n->snapshots, r) > 0 ? d->growth : 0;
+    return bytes + stays < d->files_free && bytes < journal_held(n->journal);
 }
 
 void node_disk_close(struct node *n, void (*cb)(void *ctx), void *ctx)

@@ -1,14 +1,19 @@
 /* node_disk.h - what a node does about a disk that is full or slow (floor.h).
  *
- * Happy path: a job asks both directories for their room every FLOOR_LOOK_MS; every turn looks how long the
- * journal's write has been on its way. Full is also a journal that is crowded (wal/journal.h), whatever the
- * floor.
+ * Happy path: a job asks both directories for their room every FLOOR_LOOK_MS, and sooner if a FLOOR_LOOK_PART
+ * of the floor was written; every turn looks how long the journal's write has been on its way.
+ * Full is also a journal that is crowded (wal/journal.h), whatever the floor.
  *
  * While the disk is full or slow, leaderships here are handed over, each to a voter that is close behind and
  * whose node says in its HEALTH, asked for every DISK_ASK_MS, that its own disk is well. A handover that does
  * not succeed is tried again after DISK_PAUSE_MS. When the disk is full, leaders that are still here after
- * DISK_LEAVE_MS refuse the writes of clients. All else goes on: entries of other leaders are stored as long
- * as the journal is not crowded, then only votes and the like; heartbeats are always answered.
+ * DISK_LEAVE_MS, or a DISK_LEAVE_PART of the floor, refuse the writes of clients. All else goes on: entries
+ * of other leaders are stored as long as the journal is not crowded, then only votes and the like; heartbeats
+ * are always answered.
+ *
+ * A leader with room could fill its followers' disks until they store no delete either. So with each look,
+ * unless nothing was written and none was full, it asks the other nodes, and refuses puts for a shard that has
+ * no majority without the full ones.
  *
  * What can go wrong: a directory that cannot be asked counts as it was. If it was removed the node ends:
  * writes to its open files would still succeed, but no start would find them. */
@@ -25,11 +30,13 @@
 
 struct seat;
 
-#define DISK_ASK_MS   500u
-#define DISK_FRESH_MS 1000u /* an answer counts for so long */
-#define DISK_PAUSE_MS 2000u
-#define DISK_LEAVE_MS 500u
-#define DISK_TURN_MS  50u /* while it is not well, it is looked after this often */
+#define DISK_ASK_MS     500u
+#define DISK_FRESH_MS   1000u /* an answer counts for so long */
+#define DISK_PAUSE_MS   2000u
+#define DISK_LEAVE_MS   500u
+#define DISK_LEAVE_PART 8u
+#define DISK_DRAIN_MS   1500u /* after so long the puts that a full disk found under way are written */
+#define DISK_TURN_MS    50u   /* while it is not well, it is looked after this often */
 
 /* What another node said. */
 struct disk_peer {
@@ -38,13 +45,15 @@ struct disk_peer {
     bool asked;          /* the question is on its way */
     bool well;           /* said so, */
     uint64_t heard_ms;   /* then; 0: never */
+    bool full;           /* by its last answer, however old */
     uint64_t not_before; /* the next question */
 };
 
 /* All of it private. */
 struct node_disk {
     enum disk_health health;
-    uint64_t since_ms; /* that it is so */
+    uint64_t since_ms;    /* that it is so */
+    uint64_t since_bytes; /* what the journal had written then */
     struct floor_level level;
     struct pace pace;
     struct job job;
@@ -55,12 +64,16 @@ struct node_disk {
     struct disk_space files;
     bool looked;                           /* the job is done, its news is not taken in */
     uint64_t look_ms;                      /* next one */
+    bool early;                            /* the last one came before that, */
+    uint64_t look_bytes;                   /* when so much had been written */
     uint64_t free;                         /* at the last look, in the tighter one, */
     uint64_t floor;                        /* of which so much must be free */
     uint64_t files_free;                   /* then, for snapshots */
-    uint64_t held;                         /* while full: the least the journal held since puts are refused */
+    uint64_t growth;                       /* then, if full: snapshots_growth() of all replicas */
+    uint64_t held;                         /* while full: the least the journal held since it drained */
     uint64_t turn_ms;                      /* when it is next looked after, while not well */
     struct disk_peer peers[NODES_MAX + 1]; /* by node id */
+    uint32_t full_peers;                   /* how many of them are full */
     bool closing;
     void (*close_cb)(void *ctx);
     void *close_ctx;
@@ -83,9 +96,10 @@ struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uin
  * What is left is a heartbeat that vouches for nothing behind prev; the leader sends them again. */
 void node_disk_admit(const struct node *n, const struct replica *r, struct message *m);
 
-/* May a snapshot of that replica be begun? Not on a full disk, unless it fits, and what the journal holds
- * back is more than it takes or a follower waits for it. Without a floor nobody knows what is free: it is
- * tried. */
+/* May a snapshot of that replica be begun? On a full disk only if it fits, and a follower waits for it or it
+ * leads to more room: the journal holds back more than it takes, and if it is larger than the last one, all
+ * that are must fit. The journal lets go only when all are written; some would just take the room that
+ * deletes need. Without a floor nobody knows what is free: it is tried. */
 bool node_disk_lets_snapshot(const struct node *n, struct replica *r);
 
 /* cb fires when no job is on its way: inside this call if none is. */

@@ -226,7 +226,9 @@ void fetch_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
     if (f->replica == NULL) {
         return; /* the node is closing */
     }
-    snapshots_mark(s, f->replica, &f->id, &f->words);
+    uint64_t memory = image_memory(replica_image(f->replica));
+    snapshots_mark(s, f->replica,
+                   &(struct snapshot_marked){.id = f->id, .words = f->words, .memory = memory});
     s->stats.installed++;
     durations_put_ms(&s->stats.installing, now_ms - f->began_ms);
     log_info("event=snapshot_installed shard=%u index=%llu bytes=%llu from=%u ms=%llu", f->id.group,

@@ -356,7 +356,7 @@ static void take_on_marked(struct snapshots *s, struct take *t, uint64_t now_ms)
     if (r == NULL) {
         return; /* the node is closing */
     }
-    snapshots_mark(s, r, &t->id, &t->words);
+    snapshots_mark(s, r, &(struct snapshot_marked){.id = t->id, .words = t->words, .memory = t->state_bytes});
     s->stats.taken++;
     durations_put_ms(&s->stats.taking, now_ms - t->began_ms);
     log_info("event=snapshot_taken shard=%u index=%llu bytes=%llu ms=%llu", t->id.group,

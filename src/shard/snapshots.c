@@ -127,16 +127,16 @@ static uint64_t snapshots_hold(const struct snapshots *s)
     return s->hold_bytes > hold ? s->hold_bytes : hold;
 }
 
-void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapfile_id *id,
-                    const struct snapshot_words *words)
+void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapshot_marked *file)
 {
+    const struct snapfile_id *id = &file->id;
     const struct node_tap *tap = s->node->config.tap;
     struct snapshot_marked *m = &s->marked[id->group];
     ensure(id->index > m->id.index);
     if (m->id.index != 0) {
         snapshots_bury_both(s, &(struct image){0}, &m->id);
     }
-    *m = (struct snapshot_marked){.id = *id, .words = *words};
+    *m = *file;
     s->retry_ms = 0;
     bool reuses = s->reuses && node_disk_health(s->node) != DISK_FULL;
     journal_set_reserve(s->node->journal, reuses ? snapshots_hold(s) : 0);
@@ -212,7 +212,8 @@ static dkv_err snapshots_load_one(struct snapshots *s, uint32_t group, struct sa
     saved->snapshot = loaded.about;
     snapshot_words_encode(&loaded.words, saved->words);
     saved->snapshot.file = slice_of(saved->words, sizeof saved->words);
-    s->marked[group] = (struct snapshot_marked){.id = source.id, .words = loaded.words};
+    s->marked[group] = (struct snapshot_marked){
+        .id = source.id, .words = loaded.words, .memory = image_memory(&saved->image)};
     journal_release(s->node->journal, group, source.id.index); /* what was said of it before is forgotten */
     return DKV_OK;
 }
@@ -650,6 +651,13 @@ uint64_t snapshots_deadline(const struct snapshots *s)
 uint64_t snapshots_memory(const struct snapshots *s)
 {
     return s->buried;
+}
+
+uint64_t snapshots_growth(const struct snapshots *s, struct replica *r)
+{
+    uint64_t now = image_memory(replica_image(r));
+    uint64_t then = s->marked[replica_shard(r)].memory;
+    return now > then ? now - then : 0;
 }
 
 const struct snapshots_stats *snapshots_stats(const struct snapshots *s)

@@ -80,6 +80,9 @@ uint64_t snapshots_deadline(const struct snapshots *s);
 /* About what states take that belong to no replica: being received, or replaced and not yet freed. */
 uint64_t snapshots_memory(const struct snapshots *s);
 
+/* Bytes by which the next file of that replica will be larger than its last, about and at most. */
+uint64_t snapshots_growth(const struct snapshots *s, struct replica *r);
+
 /* Since the start. */
 struct snapshots_stats {
     uint64_t taken;              /* their marks are durable */

@@ -21,6 +21,7 @@ struct snapshot_job {
 struct snapshot_marked {
     struct snapfile_id id;
     struct snapshot_words words;
+    uint64_t memory; /* image_memory() of the state that is in it */
 };
 
 /* ---- taking (snapshot_take.c) ------------------------------------------------------------------------- */
@@ -197,8 +198,7 @@ void snapshots_bury(struct snapshots *s, struct image *image);
 
 /* The mark of that file, of what r applied, is durable: it is the group's one now, the one before goes, and
  * the journal lets go of the log that it stands for. */
-void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapfile_id *id,
-                    const struct snapshot_words *words);
+void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapshot_marked *file);
 
 /* How much of each group's log is kept in memory behind a snapshot, at most. */
 uint64_t snapshots_trailing_bytes(const struct snapshots *s);

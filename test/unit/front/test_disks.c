@@ -47,6 +47,20 @@ static dkv_err put_at(uint32_t node, const char *key, struct asked *a)
     return a->reply.err;
 }
 
+/* One large value after the other, which do not compress. */
+static void put_until_refused(uint32_t node, struct asked *a)
+{
+    static uint64_t value[4000];
+    struct request p = {.op = OP_PUT, .key = slice_str("k"), .value = slice_of(value, sizeof value)};
+    do {
+        for (size_t k = 0; k < sizeof value / sizeof value[0]; k++) {
+            value[k] = rng_next(&world->rng);
+        }
+        ask(world, node, &p, a);
+    } while (a->reply.err == DKV_OK);
+    ck_assert_int_eq(a->reply.err, DKV_NO_SPACE);
+}
+
 static dkv_err get_at(uint32_t node, const char *key)
 {
     struct asked a;
@@ -103,6 +117,23 @@ START_TEST(deletes_get_half_of_the_floor_however_little_puts_have_left)
         used = world_disk_usage(world->hosts[1].disk).bytes - before;
     } while (a.reply.err != DKV_NO_SPACE);
     ck_assert_uint_ge(used, world->floor.bytes / 2 - world->segment_bytes);
+}
+END_TEST
+
+START_TEST(puts_that_could_fill_the_floor_between_two_looks_leave_room_for_deletes)
+{
+    struct asked a;
+    struct request d = {.op = OP_DELETE, .key = slice_str("k")};
+    world = world_new(11, 1, 1, 1);
+    world->floor.bytes = 16 * world->segment_bytes;
+    world->snapshot_bytes = SNAPSHOT_BYTES;
+    world_start(world, 1);
+    pass_ms(world, 5000 + (uint64_t)_i * FLOOR_LOOK_MS / 5);
+    leave_room(1, 2 * world->floor.bytes);
+    put_until_refused(1, &a);
+    pass_ms(world, 2000);
+    ask(world, 1, &d, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
 }
 END_TEST
 
@@ -174,8 +205,57 @@ START_TEST(leaders_stay_and_refuse_where_every_disk_is_full)
     ck_assert_uint_eq(world_leader(world, SHARD), leader);
     ck_assert_uint_eq(replica_status(node_replica(world->hosts[leader].node, SHARD))->term, term);
     leave_room(leader, UINT64_MAX);
+    leave_room(leader % 3 + 1, UINT64_MAX);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(leader % 3 + 1, "k", &a), DKV_OK);
+}
+END_TEST
+
+START_TEST(a_leader_with_room_leaves_its_full_followers_room_for_deletes)
+{
+    struct asked a;
+    struct request d = {.op = OP_DELETE, .key = slice_str("k")};
+    world = world_new(11, 3, 3, 1);
+    world->floor.bytes = 16 * world->segment_bytes;
+    world->snapshot_bytes = SNAPSHOT_BYTES;
+    for (uint32_t i = 1; i <= 3; i++) {
+        world_start(world, i);
+    }
+    pass_ms(world, 5000);
+    uint32_t leader = world_leader(world, SHARD);
+    uint32_t one = leader % 3 + 1;
+    leave_room(one, 2 * world->floor.bytes);
+    leave_room(one % 3 + 1, 3 * world->floor.bytes / 2);
+    put_until_refused(leader, &a);
+    ck_assert_str_eq(a.detail, "the disks of most nodes of shard 1 are full (--disk-floor): "
+                               "puts are refused, deletes make room");
+    pass_ms(world, 5000);
+    ck_assert_int_eq(put_at(leader, "k", &a), DKV_NO_SPACE);
+    ask(world, leader, &d, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    leave_room(one, UINT64_MAX);
+    pass_ms(world, 2000);
+    ck_assert_int_eq(put_at(leader, "k", &a), DKV_OK);
+}
+END_TEST
+
+START_TEST(snapshots_that_cannot_all_be_written_leave_the_room_to_deletes)
+{
+    struct asked a;
+    world = world_new(11, 1, 1, 8);
+    world->floor.bytes = 4 * FLOOR;
+    world->snapshot_bytes = SNAPSHOT_BYTES;
+    world_start(world, 1);
+    pass_ms(world, 5000);
+    put_noise(world, 1, 200, 4000); /* with the events twice that in the files */
+    struct memdisk *files = world->hosts[1].files;
+    uint64_t before = world_disk_usage(files).bytes;
+    memdisk_limit(files, before + 3 * FLOOR);
+    pass_ms(world, 2000);
+    node_snapshot_all(world->hosts[1].node);
+    pass_ms(world, 5000);
+    ck_assert_int_eq(put_at(1, "k", &a), DKV_NO_SPACE);
+    ck_assert_uint_eq(world_disk_usage(files).bytes, before);
 }
 END_TEST
 
@@ -512,9 +592,12 @@ Suite *disks_suite(void)
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_served);
     tcase_add_test(t, deletes_get_half_of_the_floor_however_little_puts_have_left);
+    tcase_add_loop_test(t, puts_that_could_fill_the_floor_between_two_looks_leave_room_for_deletes, 0, 5);
     tcase_add_test(t, deletes_on_a_full_disk_make_its_snapshots_smaller);
     tcase_add_test(t, leaders_leave_a_full_disk_and_no_write_is_refused);
     tcase_add_test(t, leaders_stay_and_refuse_where_every_disk_is_full);
+    tcase_add_test(t, a_leader_with_room_leaves_its_full_followers_room_for_deletes);
+    tcase_add_test(t, snapshots_that_cannot_all_be_written_leave_the_room_to_deletes);
     tcase_add_test(t, a_follower_without_room_goes_on_voting_and_catches_up_when_it_has_room);
     tcase_add_test(t, leaders_leave_a_slow_disk_and_do_not_come_back_at_once);
     tcase_add_test(t, a_follower_with_a_slow_disk_is_sent_no_more_than_it_takes_and_catches_up);

@@ -14,6 +14,9 @@ START_TEST(the_floor_is_the_larger_of_bytes_and_part)
         {{70000, 5}, 1000000, 70000},
         {{4000, 5}, 1000000, 50000},
         {{4000, 0}, 100, 4000},
+        {{0, 5}, 4 * FLOOR_PART_MIN, FLOOR_PART_MIN},
+        {{0, 5}, 500000000, 25000000},
+        {{4000, 0}, 4 * FLOOR_PART_MIN, 4000},
         {{0, 50}, UINT64_MAX, FLOOR_PART_MAX},
         {{FLOOR_PART_MAX + 1, 5}, UINT64_MAX, FLOOR_PART_MAX + 1},
     };
