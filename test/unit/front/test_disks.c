@@ -24,6 +24,18 @@ static void begin(uint32_t nodes, uint64_t floor)
     ck_assert_uint_ne(world_leader(world, SHARD), 0);
 }
 
+/* No snapshot frees anything: the journal grows by all that is written. */
+static void begin_growing(uint32_t nodes, uint32_t shards, uint64_t floor_segments)
+{
+    world = world_new(11, nodes, nodes, shards);
+    world->floor.bytes = floor_segments * world->segment_bytes;
+    world->snapshot_bytes = SNAPSHOT_BYTES;
+    for (uint32_t i = 1; i <= nodes; i++) {
+        world_start(world, i);
+    }
+    pass_ms(world, 5000);
+}
+
 static void teardown(void)
 {
     for (uint32_t i = 1; i <= world->node_count; i++) {
@@ -47,18 +59,31 @@ static dkv_err put_at(uint32_t node, const char *key, struct asked *a)
     return a->reply.err;
 }
 
-/* One large value after the other, which do not compress. */
-static void put_until_refused(uint32_t node, struct asked *a)
+/* Of half a segment, and it does not compress. Valid until the next call. */
+static struct request large_put(void)
 {
     static uint64_t value[4000];
-    struct request p = {.op = OP_PUT, .key = slice_str("k"), .value = slice_of(value, sizeof value)};
+    for (size_t k = 0; k < sizeof value / sizeof value[0]; k++) {
+        value[k] = rng_next(&world->rng);
+    }
+    return (struct request){.op = OP_PUT, .key = slice_str("k"), .value = slice_of(value, sizeof value)};
+}
+
+static void put_until_refused(uint32_t node, struct asked *a)
+{
     do {
-        for (size_t k = 0; k < sizeof value / sizeof value[0]; k++) {
-            value[k] = rng_next(&world->rng);
-        }
+        struct request p = large_put();
         ask(world, node, &p, a);
     } while (a->reply.err == DKV_OK);
     ck_assert_int_eq(a->reply.err, DKV_NO_SPACE);
+}
+
+static dkv_err delete_at(uint32_t node, const char *key)
+{
+    struct asked a;
+    struct request d = {.op = OP_DELETE, .key = slice_str(key)};
+    ask(world, node, &d, &a);
+    return a.reply.err;
 }
 
 static dkv_err get_at(uint32_t node, const char *key)
@@ -100,11 +125,7 @@ START_TEST(deletes_get_half_of_the_floor_however_little_puts_have_left)
 {
     struct asked a;
     struct request d = {.op = OP_DELETE, .key = slice_str("k")};
-    world = world_new(11, 1, 1, 1);
-    world->floor.bytes = 16 * world->segment_bytes;
-    world->snapshot_bytes = SNAPSHOT_BYTES;
-    world_start(world, 1);
-    pass_ms(world, 5000);
+    begin_growing(1, 1, 16);
     leave_room(1, world->floor.bytes / 2 - 1);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(1, "k", &a), DKV_NO_SPACE);
@@ -123,17 +144,61 @@ END_TEST
 START_TEST(puts_that_could_fill_the_floor_between_two_looks_leave_room_for_deletes)
 {
     struct asked a;
-    struct request d = {.op = OP_DELETE, .key = slice_str("k")};
-    world = world_new(11, 1, 1, 1);
-    world->floor.bytes = 16 * world->segment_bytes;
-    world->snapshot_bytes = SNAPSHOT_BYTES;
-    world_start(world, 1);
-    pass_ms(world, 5000 + (uint64_t)_i * FLOOR_LOOK_MS / 5);
+    begin_growing(1, 1, 16);
+    pass_ms(world, (uint64_t)_i * FLOOR_LOOK_MS / 5);
     leave_room(1, 2 * world->floor.bytes);
     put_until_refused(1, &a);
     pass_ms(world, 2000);
-    ask(world, 1, &d, &a);
-    ck_assert_int_eq(a.reply.err, DKV_OK);
+    ck_assert_int_eq(delete_at(1, "k"), DKV_OK);
+}
+END_TEST
+
+START_TEST(a_flood_does_not_go_on_while_leaders_try_to_leave)
+{
+    struct asked a;
+    begin_growing(1, 1, 64);
+    uint64_t before = world_disk_usage(world->hosts[1].disk).bytes;
+    leave_room(1, world->floor.bytes);
+    put_until_refused(1, &a);
+    ck_assert_uint_lt(world_disk_usage(world->hosts[1].disk).bytes - before, world->floor.bytes / 3);
+}
+END_TEST
+
+START_TEST(puts_that_were_under_way_do_not_count_against_deletes)
+{
+    enum { PUTS = 56 }; /* seven eighths of the floor */
+    static struct asked asked[PUTS];
+    static uint8_t values[PUTS][32000];
+    begin_growing(1, 1, 32);
+    world->hosts[1].write_ms = 5;
+    leave_room(1, world->floor.bytes);
+    for (size_t i = 0; i < PUTS; i++) {
+        asked[i] = (struct asked){.call = {.request = large_put(), .cb = asked_done}};
+        memcpy(values[i], asked[i].call.request.value.data, sizeof values[i]);
+        asked[i].call.request.value = slice_of(values[i], sizeof values[i]);
+        router_submit(world->hosts[1].router, &asked[i].call);
+    }
+    pass_ms(world, 5000);
+    ck_assert(asked[PUTS - 1].done && asked[PUTS - 1].reply.err == DKV_OK);
+    ck_assert_int_eq(delete_at(1, "k"), DKV_OK);
+}
+END_TEST
+
+START_TEST(a_flood_does_not_make_a_full_disk_well_any_sooner)
+{
+    struct asked a;
+    begin_growing(3, 1, 16);
+    uint32_t leader = world_leader(world, SHARD);
+    uint32_t full = leader % 3 + 1;
+    leave_room(full, world->floor.bytes - 1);
+    pass_ms(world, 2000);
+    leave_room(full, UINT64_MAX);
+    for (uint64_t end = world->now_ms + (FLOOR_WELL_LOOKS - 2) * FLOOR_LOOK_MS; world->now_ms < end;) {
+        struct request p = large_put();
+        ask(world, leader, &p, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+    }
+    ck_assert(node_disk_health(world->hosts[full].node) == DISK_FULL);
 }
 END_TEST
 
@@ -214,14 +279,7 @@ END_TEST
 START_TEST(a_leader_with_room_leaves_its_full_followers_room_for_deletes)
 {
     struct asked a;
-    struct request d = {.op = OP_DELETE, .key = slice_str("k")};
-    world = world_new(11, 3, 3, 1);
-    world->floor.bytes = 16 * world->segment_bytes;
-    world->snapshot_bytes = SNAPSHOT_BYTES;
-    for (uint32_t i = 1; i <= 3; i++) {
-        world_start(world, i);
-    }
-    pass_ms(world, 5000);
+    begin_growing(3, 1, 16);
     uint32_t leader = world_leader(world, SHARD);
     uint32_t one = leader % 3 + 1;
     leave_room(one, 2 * world->floor.bytes);
@@ -231,8 +289,7 @@ START_TEST(a_leader_with_room_leaves_its_full_followers_room_for_deletes)
                                "puts are refused, deletes make room");
     pass_ms(world, 5000);
     ck_assert_int_eq(put_at(leader, "k", &a), DKV_NO_SPACE);
-    ask(world, leader, &d, &a);
-    ck_assert_int_eq(a.reply.err, DKV_OK);
+    ck_assert_int_eq(delete_at(leader, "k"), DKV_OK);
     leave_room(one, UINT64_MAX);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(leader, "k", &a), DKV_OK);
@@ -242,11 +299,7 @@ END_TEST
 START_TEST(snapshots_that_cannot_all_be_written_leave_the_room_to_deletes)
 {
     struct asked a;
-    world = world_new(11, 1, 1, 8);
-    world->floor.bytes = 4 * FLOOR;
-    world->snapshot_bytes = SNAPSHOT_BYTES;
-    world_start(world, 1);
-    pass_ms(world, 5000);
+    begin_growing(1, 8, 6);
     put_noise(world, 1, 200, 4000); /* with the events twice that in the files */
     struct memdisk *files = world->hosts[1].files;
     uint64_t before = world_disk_usage(files).bytes;
@@ -593,6 +646,9 @@ Suite *disks_suite(void)
     tcase_add_test(t, below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_served);
     tcase_add_test(t, deletes_get_half_of_the_floor_however_little_puts_have_left);
     tcase_add_loop_test(t, puts_that_could_fill_the_floor_between_two_looks_leave_room_for_deletes, 0, 5);
+    tcase_add_test(t, a_flood_does_not_go_on_while_leaders_try_to_leave);
+    tcase_add_test(t, puts_that_were_under_way_do_not_count_against_deletes);
+    tcase_add_test(t, a_flood_does_not_make_a_full_disk_well_any_sooner);
     tcase_add_test(t, deletes_on_a_full_disk_make_its_snapshots_smaller);
     tcase_add_test(t, leaders_leave_a_full_disk_and_no_write_is_refused);
     tcase_add_test(t, leaders_stay_and_refuse_where_every_disk_is_full);
