@@ -188,7 +188,7 @@ bool admit_disk(struct router_call *call, struct replica *replica)
     if (here) {
         node_explain_disk(n, &why);
     } else {
-        buf_printf(&why, "the disks of most nodes of shard %u are full (--disk-floor)",
+        buf_printf(&why, "too many nodes of shard %u have a full disk (--disk-floor)",
                    replica_shard(replica));
     }
     buf_put_text(&why, node_refuses_writes(n, false) ? ": writes are refused"

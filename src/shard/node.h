@@ -203,10 +203,11 @@ void node_explain_disk(const struct node *n, struct buf *out);
 
 /* A leader here is to refuse clients' writes: for node_explain_disk(), and nobody could take it over. Those
  * that add nothing, such as deletes, are the way out of a full disk: until they have used up half of the
- * floor, the rest of which snapshots and other nodes' entries need, or the journal has no room. */
+ * floor, counted from when the last puts are written, or the journal has no room. Snapshots and other nodes'
+ * entries need the rest. */
 bool node_refuses_writes(const struct node *n, bool adding);
 
-/* That leader is to refuse what adds to the data: every majority of its voters has a full disk in it. */
+/* That leader is to refuse what adds to the data: half of its voters or more are up and have a full disk. */
 bool node_majority_is_full(const struct node *n, struct replica *r);
 
 /* What is known of the state of that shard's replica here (shard/drift.h); all zero: there is none. */

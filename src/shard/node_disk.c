@@ -379,8 +379,9 @@ bool node_disk_lets_snapshot(const struct node *n, struct replica *r)
     if (group_lacks(replica_group(r))) {
         return bytes < d->files_free;
     }
-    uint64_t stays = snapshots_growth(n->snapshots, r) > 0 ? d->growth : 0;
-    return bytes + stays < d->files_free && bytes < journal_held(n->journal);
+    uint64_t own = snapshots_growth(n->snapshots, r);
+    uint64_t others = own > 0 && d->growth > own ? d->growth - own : 0;
+    return bytes + others < d->files_free && bytes < journal_held(n->journal);
 }
 
 void node_disk_close(struct node *n, void (*cb)(void *ctx), void *ctx)

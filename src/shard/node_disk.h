@@ -12,8 +12,8 @@
  * are always answered.
  *
  * A leader with room could fill its followers' disks until they store no delete either. So with each look,
- * unless nothing was written and none was full, it asks the other nodes, and refuses puts for a shard that has
- * no majority without the full ones.
+ * unless nothing was written and none was full, it asks the other nodes, and refuses puts for a shard where
+ * half of the voters or more are full. One that is down does not count: if it comes back, deletes have a way.
  *
  * What can go wrong: a directory that cannot be asked counts as it was. If it was removed the node ends:
  * writes to its open files would still succeed, but no start would find them. */

@@ -80,7 +80,8 @@ uint64_t snapshots_deadline(const struct snapshots *s);
 /* About what states take that belong to no replica: being received, or replaced and not yet freed. */
 uint64_t snapshots_memory(const struct snapshots *s);
 
-/* Bytes by which the next file of that replica will be larger than its last, about and at most. */
+/* Bytes by which the state of that replica has grown in memory since its last snapshot. Its file grows by
+ * about as much, or less. */
 uint64_t snapshots_growth(const struct snapshots *s, struct replica *r);
 
 /* Since the start. */

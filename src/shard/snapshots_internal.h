@@ -21,7 +21,7 @@ struct snapshot_job {
 struct snapshot_marked {
     struct snapfile_id id;
     struct snapshot_words words;
-    uint64_t memory; /* image_memory() of the state that is in it */
+    uint64_t memory; /* image_memory() when it was taken, loaded or installed */
 };
 
 /* ---- taking (snapshot_take.c) ------------------------------------------------------------------------- */

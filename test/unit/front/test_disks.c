@@ -285,7 +285,7 @@ START_TEST(a_leader_with_room_leaves_its_full_followers_room_for_deletes)
     leave_room(one, 2 * world->floor.bytes);
     leave_room(one % 3 + 1, 3 * world->floor.bytes / 2);
     put_until_refused(leader, &a);
-    ck_assert_str_eq(a.detail, "the disks of most nodes of shard 1 are full (--disk-floor): "
+    ck_assert_str_eq(a.detail, "too many nodes of shard 1 have a full disk (--disk-floor): "
                                "puts are refused, deletes make room");
     pass_ms(world, 5000);
     ck_assert_int_eq(put_at(leader, "k", &a), DKV_NO_SPACE);
@@ -293,6 +293,22 @@ START_TEST(a_leader_with_room_leaves_its_full_followers_room_for_deletes)
     leave_room(one, UINT64_MAX);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(leader, "k", &a), DKV_OK);
+}
+END_TEST
+
+START_TEST(the_only_snapshot_that_has_to_be_written_needs_room_but_once)
+{
+    begin_growing(1, 1, 32);
+    put_noise(world, 1, 100, 4000);
+    put_noise(world, 1, 100, 4000); /* the file: these, and the events of both */
+    struct memdisk *files = world->hosts[1].files;
+    uint64_t before = world_disk_usage(files).bytes;
+    memdisk_limit(files, before + 1400000);
+    pass_ms(world, 2000);
+    ck_assert(node_disk_health(world->hosts[1].node) == DISK_FULL);
+    node_snapshot_all(world->hosts[1].node);
+    pass_ms(world, 5000);
+    ck_assert_uint_gt(world_disk_usage(files).bytes, before + 400000);
 }
 END_TEST
 
@@ -653,6 +669,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, leaders_leave_a_full_disk_and_no_write_is_refused);
     tcase_add_test(t, leaders_stay_and_refuse_where_every_disk_is_full);
     tcase_add_test(t, a_leader_with_room_leaves_its_full_followers_room_for_deletes);
+    tcase_add_test(t, the_only_snapshot_that_has_to_be_written_needs_room_but_once);
     tcase_add_test(t, snapshots_that_cannot_all_be_written_leave_the_room_to_deletes);
     tcase_add_test(t, a_follower_without_room_goes_on_voting_and_catches_up_when_it_has_room);
     tcase_add_test(t, leaders_leave_a_slow_disk_and_do_not_come_back_at_once);
