@@ -329,18 +329,26 @@ bool rule_is_sound(const struct oracle *o, const struct twin *t, const struct sh
            (index == 0 || twin_state_hash(replica_state(r), NULL) == t->applied[index - 1].state);
 }
 
+/* How many voters but that one (NULL: none) have drifted or are in doubt; all: how many there are. */
+static size_t rule_drifted(const struct looked *l, const struct shadow *but, size_t *all)
+{
+    size_t drifted = 0;
+    *all = 0;
+    for (size_t i = 0; i < l->twin->shadows_n; i++) {
+        const struct shadow *s = l->twin->shadows[i];
+        *all += !s->lost;
+        drifted += !s->lost && s != but && !rule_is_sound(l->o, l->twin, s, l->group);
+    }
+    return drifted;
+}
+
 /* Half of the voters or more have drifted: a snapshot carried it from one to the other before it was found.
  */
 static bool rule_is_outvoted(const struct looked *l)
 {
-    size_t sound = 0;
     size_t all = 0;
-    for (size_t i = 0; i < l->twin->shadows_n; i++) {
-        const struct shadow *s = l->twin->shadows[i];
-        all += !s->lost;
-        sound += !s->lost && rule_is_sound(l->o, l->twin, s, l->group);
-    }
-    return sound <= all / 2;
+    size_t drifted = rule_drifted(l, NULL, &all);
+    return 2 * drifted >= all;
 }
 
 bool oracle_is_outvoted(struct oracle *o, uint32_t shard)
@@ -359,7 +367,12 @@ void rule_doubt(const struct looked *l, bool begins)
         VIOLATION(l, "is in doubt at %llu, and no bit was flipped", (ull)index);
     }
     if (twin_state_hash(replica_state(r), NULL) == l->twin->applied[index - 1].state) {
-        return; /* made anew; or what was wrong has been written over since */
+        /* Made anew; or what was wrong has been written over since; or it is the others that are wrong, which
+         * cannot be seen later if they are down by then. */
+        size_t all = 0;
+        size_t others = rule_drifted(l, l->shadow, &all);
+        l->o->sim->totals.outvoted |= begins && 2 * others > all;
+        return;
     }
     if (rule_is_outvoted(l)) {
         l->o->sim->totals.outvoted = 1;
