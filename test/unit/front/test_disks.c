@@ -13,14 +13,19 @@
 
 static struct world *world;
 
+static void start_all(void)
+{
+    for (uint32_t i = 1; i <= world->node_count; i++) {
+        world_start(world, i);
+    }
+    pass_ms(world, 5000);
+}
+
 static void begin(uint32_t nodes, uint64_t floor)
 {
     world = world_new(11, nodes, nodes, 1);
     world->floor.bytes = floor;
-    for (uint32_t i = 1; i <= nodes; i++) {
-        world_start(world, i);
-    }
-    pass_ms(world, 5000);
+    start_all();
     ck_assert_uint_ne(world_leader(world, SHARD), 0);
 }
 
@@ -30,10 +35,7 @@ static void begin_growing(uint32_t nodes, uint32_t shards, uint64_t floor_segmen
     world = world_new(11, nodes, nodes, shards);
     world->floor.bytes = floor_segments * world->segment_bytes;
     world->snapshot_bytes = SNAPSHOT_BYTES;
-    for (uint32_t i = 1; i <= nodes; i++) {
-        world_start(world, i);
-    }
-    pass_ms(world, 5000);
+    start_all();
 }
 
 static void teardown(void)
@@ -112,9 +114,7 @@ START_TEST(below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_ser
                                "puts are refused, deletes make room");
     ck_assert_uint_eq(applied(1), before); /* not even in the log */
     ck_assert_int_eq(get_at(1, "k"), DKV_OK);
-    struct request d = {.op = OP_DELETE, .key = slice_str("k")};
-    ask(world, 1, &d, &a);
-    ck_assert_int_eq(a.reply.err, DKV_OK);
+    ck_assert_int_eq(delete_at(1, "k"), DKV_OK);
     leave_room(1, UINT64_MAX);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
@@ -124,19 +124,19 @@ END_TEST
 START_TEST(deletes_get_half_of_the_floor_however_little_puts_have_left)
 {
     struct asked a;
-    struct request d = {.op = OP_DELETE, .key = slice_str("k")};
     begin_growing(1, 1, 16);
     leave_room(1, world->floor.bytes / 2 - 1);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(1, "k", &a), DKV_NO_SPACE);
     uint64_t before = world_disk_usage(world->hosts[1].disk).bytes;
     uint64_t used = 0;
+    dkv_err err = DKV_OK;
     do {
         ck_assert_uint_lt(used, world->floor.bytes);
         leave_room(1, world->floor.bytes / 2 - 1); /* so the journal is never crowded */
-        ask(world, 1, &d, &a);
+        err = delete_at(1, "k");
         used = world_disk_usage(world->hosts[1].disk).bytes - before;
-    } while (a.reply.err != DKV_NO_SPACE);
+    } while (err != DKV_NO_SPACE);
     ck_assert_uint_ge(used, world->floor.bytes / 2 - world->segment_bytes);
 }
 END_TEST
