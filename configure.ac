@@ -94,9 +94,10 @@ AS_CASE([$enable_sanitize],
   [AC_MSG_ERROR([--enable-sanitize takes no value or "thread", not "$enable_sanitize"])])
 AS_IF([test "x$enable_debug" = xyes], [MODE_CPPFLAGS="-DDKV_DEBUG"])
 
-dnl Objects that are good for both kinds of linking, so that only what users run is optimized as a whole.
-AS_IF([test "x$enable_lto$enable_sanitize" = xyesno], [DKV_CFLAGS([LTO_CFLAGS], [-ffat-lto-objects])])
-AS_IF([test -n "$LTO_CFLAGS"], [LTO_CFLAGS="$LTO_CFLAGS -flto=auto" NO_LTO_LDFLAGS=-fno-lto])
+dnl Objects that are good for both kinds of linking, so that only what users run is optimized as a whole. The two flags
+dnl are tried as one: clang takes the first even where the linker has no plugin for the second.
+AS_IF([test "x$enable_lto$enable_sanitize" = xyesno], [DKV_CFLAGS([LTO_CFLAGS], ['-ffat-lto-objects -flto=auto'])])
+AS_IF([test -n "$LTO_CFLAGS"], [NO_LTO_LDFLAGS=-fno-lto])
 
 AC_SUBST([WARN_CFLAGS])
 AC_SUBST([HARDEN_CPPFLAGS])
