@@ -14,6 +14,11 @@ struct slice {
     size_t len;
 };
 
+/* Initializer, also for static tables: the bytes of a string literal, NULs inside it too. */
+/* clang-format off */
+#define SLICE_LITERAL(text) {(const uint8_t *)(text), sizeof(text) - 1}
+/* clang-format on */
+
 static inline struct slice slice_of(const void *data, size_t len)
 {
     return (struct slice){(const uint8_t *)data, len};

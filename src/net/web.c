@@ -11,6 +11,7 @@
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/web_head.h"
 
 #include <limits.h>
 #include <unistd.h>
@@ -201,7 +202,8 @@ static struct MHD_Daemon *web_start(struct net_web *w)
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)WEB_POOL_BYTES,
                             MHD_OPTION_NOTIFY_CONNECTION, web_on_connection, w, MHD_OPTION_NOTIFY_COMPLETED,
                             web_on_completed, w, MHD_OPTION_URI_LOG_CALLBACK, web_on_target, w,
-                            MHD_OPTION_UNESCAPE_CALLBACK, web_keep_escapes, w, MHD_OPTION_END);
+                            MHD_OPTION_UNESCAPE_CALLBACK, web_keep_escapes, w, MHD_OPTION_STRICT_FOR_CLIENT,
+                            (int)web_library_is_strict(), MHD_OPTION_END);
 }
 
 dkv_err net_web_open(struct net *n, const struct address *at, const struct web_events *events, void *ctx,

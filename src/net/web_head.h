@@ -7,6 +7,10 @@
 
 struct MHD_Connection;
 
+/* Does the library, given MHD_OPTION_STRICT_FOR_CLIENT, refuse every head that is not sound? Asked of the
+ * one that runs, which may be newer than the one dkv was built with. */
+bool web_library_is_strict(void);
+
 /* What the library hands over of the first line: pointers into the head, where it has it. */
 struct web_line {
     const char *method;

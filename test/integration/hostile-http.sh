@@ -79,7 +79,9 @@ say "lengths"
 put 'Content-Length: 1\r\nContent-Length: 1\r\n' | try "a length twice" 400 ends
 put 'Content-Length: 1\r\nContent-Length: 60\r\n' | try "two lengths" 400 ends
 put 'Content-Length: 1\r\nTransfer-Encoding: chunked\r\n' | try "a length and chunks" 400 ends
-put 'Transfer-Encoding: gzip, chunked\r\n' | try "another encoding" 501 ends
+unknown=501
+! pkg-config --atleast-version=1 libmicrohttpd || unknown=400 # it refuses this by itself
+put 'Transfer-Encoding: gzip, chunked\r\n' | try "another encoding" "$unknown" ends
 put 'Content-Length: -1\r\n' | try "a length below 0" 400 ends
 put 'Content-Length: +1\r\n' | try "a length with a sign" 400 ends
 put 'Content-Length: 1, 1\r\n' | try "a list of lengths" 400 ends

@@ -80,7 +80,7 @@ printf '\x94\xc1' >"/dev/tcp/127.0.0.1/$(client_port "$leader")"
 wait_until 10 "it to count" has_more "$leader" dkv_bad_input_total 'iface="native",kind="malformed"' "$was"
 
 was=$(sample "$leader" dkv_bad_input_total 'iface="http",kind="malformed"')
-printf 'GET /health HTTP/1.1\r\n\r\n' >"/dev/tcp/127.0.0.1/$(http_port "$leader")" # without Host
+printf 'GET /health HTTP/1.1\r\nHost: localhost\r\nHost: localhost\r\n\r\n' >"/dev/tcp/127.0.0.1/$(http_port "$leader")"
 wait_until 10 "it to count" has_more "$leader" dkv_bad_input_total 'iface="http",kind="malformed"' "$was"
 curl -s "http://$(http_of "$leader")/metrics" | grep '^#' | cmp - <(ctl_at "$leader" metrics | grep '^#') ||
     fail "/metrics has other families"

@@ -3,6 +3,7 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "net/web_head.h"
 #include "net/web_internal.h"
 
 #include <check.h>
@@ -238,19 +239,11 @@ static const struct {
 } requests[] = {
     {"GET /a?b=%20c&d HTTP/1.1\r\n" HOST "\r\n", "<GET /a?b=%20c&d 1 sound:>"},
     {"PUT /a HTTP/1.1\r\n" HOST "Content-Length: 3\r\n\r\nabc", "<PUT /a 2 sound:abc>"},
-    {"PUT /a HTTP/1.1\r\n" HOST
-     "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1;x=y\r\nc\r\n0\r\nT: 1\r\n\r\n",
+    {"PUT /a HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\nT: 1\r\n\r\n",
      "<PUT /a 2 sound:abc>"},
     {"GET /a HTTP/1.1\r\n" HOST "A:\r\nB:  b \t\r\nC:\tc\r\n\r\n", "<GET /a 4 sound:>"},
     {"GET /a HTTP/1.1\r\n" HOST "Cookie: a=b; c; d=\"e\"\r\n\r\n", "<GET /a 2 sound:>"},
     {"\r\nGET /a HTTP/1.1\r\n" HOST "\r\n", "<GET /a 1 sound:>"},
-    {"GET / HTTP/1.1\n" HOST "\r\n", "<GET / 1 unsound:>"},
-    {"GET / HTTP/1.1\r\nHost: x\n\r\n", "<GET / 1 unsound:>"},
-    {"GET / HTTP/1.1\r\n" HOST "\n", "<GET / 1 unsound:>"},
-    {"GET / HTTP/1.1\r\n" HOST "A: b\r\n c\r\n\r\n", "unsound:>"},
-    {"GET / HTTP/1.1\r\nA: b\r\n c\r\n" HOST "\r\n", "unsound:>"},
-    {"GET  / HTTP/1.1\r\n" HOST "\r\n", "unsound:>"},
-    {"GET /  HTTP/1.1\r\n" HOST "\r\n", "<GET /  1 sound:>"}, /* a target with a blank: the owner sees it */
     {"GET / HTTP/1.1 \r\n" HOST "\r\n", "HTTP/1.1 400 "},
     {"GET /\r\n\r\n", "HTTP/1.1 400 "},
     {"GET / HTTP/2.0\r\n" HOST "\r\n", "HTTP/1.1 505 "},
@@ -260,20 +253,53 @@ static const struct {
     {"PUT / HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\n\r\n1\r\nabc", "HTTP/1.1 400 "},
 };
 
-START_TEST(a_request_comes_whole_or_is_told_to_be_unsound)
+START_TEST(a_request_comes_whole_or_is_refused)
 {
     run(requests[_i].bytes, strlen(requests[_i].bytes), 1);
     ck_assert_msg(heard(requests[_i].heard), "%s", buf_text(&t.heard));
 }
 END_TEST
 
-START_TEST(a_nul_in_a_head_makes_it_unsound)
+static const struct {
+    struct slice bytes;
+    const char *heard; /* what the owner got, unless the library is strict */
+} ambiguous[] = {
+    {SLICE_LITERAL("GET / HTTP/1.1\n" HOST "\r\n"), "<GET / 1 unsound:>"},
+    {SLICE_LITERAL("GET / HTTP/1.1\r\nHost: x\n\r\n"), "<GET / 1 unsound:>"},
+    {SLICE_LITERAL("GET / HTTP/1.1\r\n" HOST "\n"), "<GET / 1 unsound:>"},
+    {SLICE_LITERAL("GET / HTTP/1.1\r\n" HOST "A: b\r\n c\r\n\r\n"), "unsound:>"},
+    {SLICE_LITERAL("GET / HTTP/1.1\r\nA: b\r\n c\r\n" HOST "\r\n"), "unsound:>"},
+    {SLICE_LITERAL("GET / HTTP/1.1\r\n" HOST "A: b\0c\r\n\r\n"), "unsound:>"},
+    {SLICE_LITERAL("GET / HTTP/1.1\r\n" HOST "A: b\r\n\0Content-Length: 5\r\n\r\n"), "unsound:>"},
+    {SLICE_LITERAL("GET  / HTTP/1.1\r\n" HOST "\r\n"), "unsound:>"},
+    {SLICE_LITERAL("GET /  HTTP/1.1\r\n" HOST "\r\n"), "<GET /  1 sound:>"}, /* the owner sees the blank */
+};
+
+START_TEST(a_head_that_can_be_read_in_two_ways_is_refused_or_told_to_be_unsound)
 {
-    static const char inside[] = "GET / HTTP/1.1\r\n" HOST "A: b\0c\r\n\r\n";
-    static const char ending[] = "GET / HTTP/1.1\r\n" HOST "A: b\r\n\0Content-Length: 5\r\n\r\n";
-    bool first = _i == 0;
-    run(first ? inside : ending, (first ? sizeof inside : sizeof ending) - 1, 1);
-    ck_assert_msg(heard("unsound:>"), "%s", buf_text(&t.heard));
+    run((const char *)ambiguous[_i].bytes.data, ambiguous[_i].bytes.len, 1);
+    bool as_it_should =
+        web_library_is_strict() ? heard("HTTP/1.1 400 ") && t.heads == 0 : heard(ambiguous[_i].heard);
+    ck_assert_msg(as_it_should, "%s", buf_text(&t.heard));
+}
+END_TEST
+
+START_TEST(a_nul_does_not_cut_a_target_short)
+{
+    static const char bytes[] = "GET /a\0b HTTP/1.1\r\n" HOST "\r\n";
+    run(bytes, sizeof bytes - 1, 1);
+    ck_assert_msg(web_library_is_strict() ? t.heads == 0 : heard("unsound:>"), "%s", buf_text(&t.heard));
+}
+END_TEST
+
+/* libmicrohttpd 1.0.1 takes the LF behind an extension for the first byte of the chunk. */
+START_TEST(a_chunk_with_an_extension_is_never_taken_for_other_bytes)
+{
+    static const char bytes[] =
+        "PUT /a HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\n\r\n2;x=y\r\na\n\r\n0\r\n\r\n";
+    run(bytes, sizeof bytes - 1, 1);
+    ck_assert_msg(heard("<PUT /a 2 sound:a\n>") || (web_library_is_strict() && heard("HTTP/1.1 400 ")), "%s",
+                  buf_text(&t.heard));
 }
 END_TEST
 
@@ -419,9 +445,11 @@ Suite *web_suite(void)
     TCase *c = tcase_create("web");
     tcase_add_checked_fixture(c, setup, teardown);
     tcase_set_timeout(c, 30);
-    tcase_add_loop_test(c, a_request_comes_whole_or_is_told_to_be_unsound, 0,
-                        sizeof requests / sizeof requests[0]);
-    tcase_add_loop_test(c, a_nul_in_a_head_makes_it_unsound, 0, 2);
+    tcase_add_loop_test(c, a_request_comes_whole_or_is_refused, 0, sizeof requests / sizeof requests[0]);
+    tcase_add_loop_test(c, a_head_that_can_be_read_in_two_ways_is_refused_or_told_to_be_unsound, 0,
+                        sizeof ambiguous / sizeof ambiguous[0]);
+    tcase_add_test(c, a_nul_does_not_cut_a_target_short);
+    tcase_add_test(c, a_chunk_with_an_extension_is_never_taken_for_other_bytes);
     tcase_add_loop_test(c, requests_of_one_connection_are_answered_in_their_order, 0, 2);
     tcase_add_test(c, a_request_becomes_older_while_it_waits);
     tcase_add_test(c, what_is_refused_at_its_head_is_not_read_and_is_the_last);
