@@ -38,7 +38,10 @@ as_redis -3
 expect 0 "$python" "$here/resp-random.py" "${DKV_TEST_SEED:-$RANDOM}" "$redis" "$(client_port n1)"
 say "$OUT"
 
-numbers_of() { redis-cli -p "$1" client info | tr ' ' '\n' | sed -n 's/=-\{0,1\}[0-9]*$//p' | grep -v name; } # PORT
+# dkv answers as Redis 7.0 does, which has no watch, lib-ver and io-thread.
+numbers_of() { # PORT
+    redis-cli -p "$1" client info | tr ' ' '\n' | sed -n 's/=-\{0,1\}[0-9]*$//p' | grep -Ev 'name|^(watch|lib-ver|io-thread)$'
+}
 diff <(numbers_of "$redis") <(numbers_of "$(client_port n1)") || fail "CLIENT INFO has other numbers than that of Redis"
 expect 0 "$python" -c "import redis; redis.Redis(port=$(client_port n1)).client_info()"
 
