@@ -18,7 +18,9 @@
 #define MUST_CHECK __attribute__((warn_unused_result))
 
 /* The owner of an embedded member: CONTAINER(req, struct get, read). */
-#define CONTAINER(member_ptr, type, member) ((type *)(void *)((char *)(member_ptr)-offsetof(type, member)))
+/* clang-format off */
+#define CONTAINER(member_ptr, type, member) ((type *)(void *)((char *)(member_ptr) - offsetof(type, member)))
+/* clang-format on */
 
 #define BIT(n) (1u << (n))
 

@@ -50,7 +50,7 @@ bool glob_match(struct slice pattern, struct slice text, uint64_t *steps)
     size_t i = 0;
     size_t star = SIZE_MAX; /* behind the last one */
     size_t taken = 0;       /* up to where it took the text */
-    while (i<text.len && * steps> 0) {
+    while (*steps > 0 && i < text.len) {
         size_t from = at;
         bool is_star = glob_is_star(pattern, at);
         bool fits = !is_star && at < pattern.len && glob_one(pattern, &at, text.data[i]);

@@ -136,9 +136,9 @@ bool rules_may_be_gone(const struct rules *r, uint32_t key, uint64_t id)
 
 dkv_err rules_run(struct rules *r, const struct history *h)
 {
-    static dkv_err (*const rules[])(struct rules * r) = {rules_check_ids,     rules_check_sessions,
-                                                         rules_check_bounds,  rules_check_pages,
-                                                         rules_check_watches, rules_check_locks};
+    static dkv_err (*const rules[])(struct rules *) = {rules_check_ids,     rules_check_sessions,
+                                                       rules_check_bounds,  rules_check_pages,
+                                                       rules_check_watches, rules_check_locks};
     ensure(history_ok(h));
     *r = (struct rules){.history = h, .facts = history_facts(h)};
     dkv_err err = rules_index(r);

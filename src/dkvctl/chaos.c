@@ -386,10 +386,13 @@ int chaos_run(struct chaos *c)
     }
     if (err != DKV_OK) {
         out_error("chaos: with --faults - standard input is a pipe or a terminal");
-    } else if ((err = chaos_open_load(c, &o, history, prefix)) != DKV_OK) {
-        out_error("chaos: the cluster does not serve: %s", err_text(err));
     } else {
-        course_run(&o);
+        err = chaos_open_load(c, &o, history, prefix);
+        if (err != DKV_OK) {
+            out_error("chaos: the cluster does not serve: %s", err_text(err));
+        } else {
+            course_run(&o);
+        }
     }
     course_close(&o);
     bool written = fclose(history) == 0;

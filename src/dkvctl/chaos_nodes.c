@@ -83,7 +83,8 @@ static dkv_err relay_start(struct chaos_nodes *n, uint64_t port, struct buf *why
     int in[2];
     int out[2] = {-1, -1};
     fflush(NULL);
-    if (pipe2(in, O_CLOEXEC) < 0 || pipe2(out, O_CLOEXEC) < 0 || (n->relay = fork()) < 0) {
+    n->relay = pipe2(in, O_CLOEXEC) < 0 || pipe2(out, O_CLOEXEC) < 0 ? -1 : fork();
+    if (n->relay < 0) {
         buf_printf(why, "no relay: %s", strerror(errno));
         n->relay = 0;
         return DKV_IO;

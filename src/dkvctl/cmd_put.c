@@ -129,7 +129,8 @@ int cmd_put(struct ctl *ctl, int argc, char **argv)
     struct request req = {0};
     struct arg rows[16];
     struct arg_input in = {.argc = argc, .argv = argv};
-    int code = ctl_parse(ctl, rows, put_rows(&p, rows), &in);
+    size_t n = put_rows(&p, rows);
+    int code = ctl_parse(ctl, rows, n, &in);
     code = code == CTL_GO ? put_take_key(ctl, &in, &req) : code;
     code = code == CTL_GO ? put_take_flags(ctl, &p, &req) : code;
     return code == CTL_GO ? put_send(ctl, &in, &p, &req) : code;

@@ -260,14 +260,16 @@ int ctl_parse_more_globals(struct ctl *ctl, struct arg_input *in)
 {
     struct arg rows[CTL_ROWS_MAX];
     in->stop_at_operand = true;
-    return ctl_parse_rows(rows, ctl_later_rows(ctl, rows), in);
+    size_t n = ctl_later_rows(ctl, rows);
+    return ctl_parse_rows(rows, n, in);
 }
 
 int ctl_parse_globals(struct ctl *ctl, struct arg_input *in)
 {
     struct arg rows[CTL_ROWS_MAX];
     in->stop_at_operand = true;
-    return ctl_parse_rows(rows, ctl_global_flags(ctl, rows), in);
+    size_t n = ctl_global_flags(ctl, rows);
+    return ctl_parse_rows(rows, n, in);
 }
 
 /* The global flags but those that the command has its own of. */

@@ -43,10 +43,7 @@ struct data_terms {
     uint64_t if_id;
     uint64_t if_version;
 };
-#define DATA_TERMS_NONE                                                                                      \
-    {                                                                                                        \
-        .if_id = UINT64_MAX, .if_version = UINT64_MAX                                                        \
-    }
+#define DATA_TERMS_NONE ((struct data_terms){.if_id = UINT64_MAX, .if_version = UINT64_MAX})
 
 #define DATA_TERMS_ROWS 2
 

@@ -164,11 +164,13 @@ struct edit *edit_new(const struct edit_config *config)
 {
     struct edit *e = mem_zalloc(1, sizeof *e);
     int fd = dup(STDERR_FILENO); /* stderr itself is written byte by byte */
+    FILE *screen = e == NULL || fd < 0 ? NULL : fdopen(fd, "w");
     HistEvent event;
-    if (e == NULL || fd < 0 || (e->screen = fdopen(fd, "w")) == NULL) {
+    if (screen == NULL) {
         mem_free(e);
         return NULL;
     }
+    e->screen = screen;
     setlocale(LC_CTYPE, "C.UTF-8"); /* not the user's: in some an "i" is no small "I" */
     e->config = config;
     e->history = history_init();

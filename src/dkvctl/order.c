@@ -90,6 +90,7 @@ static FILE *order_open_file(void)
     unlink(path);
     FILE *file = fdopen(fd, "w+");
     if (file == NULL) {
+        /* cppcheck-suppress doubleFree ; fdopen() takes fd only if it succeeds */
         close(fd);
     }
     return file;

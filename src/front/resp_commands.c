@@ -5,51 +5,17 @@
 #include <strings.h>
 
 /* Which arguments are keys, and what becomes of them. */
-#define NO_KEY                                                                                               \
-    0,                                                                                                       \
-    {                                                                                                        \
-        0, 0, 0                                                                                              \
-    }
-#define READS_ALL                                                                                            \
-    RESP_READS | RESP_NO_MULTI,                                                                              \
-    {                                                                                                        \
-        0, 0, 0                                                                                              \
-    }
-#define ENDS_MULTI                                                                                           \
-    RESP_WRITES | RESP_HEARS_ALL | RESP_AT_ONCE,                                                             \
-    {                                                                                                        \
-        0, 0, 0                                                                                              \
-    }
-#define WATCHES_KEYS                                                                                         \
-    RESP_HEARS_ALL | RESP_AT_ONCE,                                                                           \
-    {                                                                                                        \
-        1, -1, 1                                                                                             \
-    }
-#define READS_KEY                                                                                            \
-    RESP_READS,                                                                                              \
-    {                                                                                                        \
-        1, 1, 1                                                                                              \
-    }
-#define READS_KEYS                                                                                           \
-    RESP_READS | RESP_HEARS_ALL,                                                                             \
-    {                                                                                                        \
-        1, -1, 1                                                                                             \
-    }
-#define WRITES_KEY                                                                                           \
-    RESP_WRITES,                                                                                             \
-    {                                                                                                        \
-        1, 1, 1                                                                                              \
-    }
-#define WRITES_KEYS                                                                                          \
-    RESP_WRITES | RESP_HEARS_ALL,                                                                            \
-    {                                                                                                        \
-        1, -1, 1                                                                                             \
-    }
-#define WRITES_PAIRS                                                                                         \
-    RESP_WRITES | RESP_HEARS_ALL,                                                                            \
-    {                                                                                                        \
-        1, -1, 2                                                                                             \
-    }
+/* clang-format off */
+#define NO_KEY       0,                                           {0, 0, 0}
+#define READS_ALL    RESP_READS | RESP_NO_MULTI,                  {0, 0, 0}
+#define ENDS_MULTI   RESP_WRITES | RESP_HEARS_ALL | RESP_AT_ONCE, {0, 0, 0}
+#define WATCHES_KEYS RESP_HEARS_ALL | RESP_AT_ONCE,               {1, -1, 1}
+#define READS_KEY    RESP_READS,                                  {1, 1, 1}
+#define READS_KEYS   RESP_READS | RESP_HEARS_ALL,                 {1, -1, 1}
+#define WRITES_KEY   RESP_WRITES,                                 {1, 1, 1}
+#define WRITES_KEYS  RESP_WRITES | RESP_HEARS_ALL,                {1, -1, 1}
+#define WRITES_PAIRS RESP_WRITES | RESP_HEARS_ALL,                {1, -1, 2}
+/* clang-format on */
 
 static const struct resp_command commands[] = {
     {"append", 3, RESP_NO_MULTI | WRITES_KEY, "KEY VALUE", "Lengthen a value",

@@ -28,11 +28,10 @@
 #define NATIVE_ALL     (BIT(OPS_END) - 1)
 
 /* name, kind, member, least, most, operations, required? */
-#define FIELD(name, kind, of, member, min, max, ...)                                                         \
-    {                                                                                                        \
-        {(const uint8_t *)(name), sizeof(name) - 1}, NATIVE_##kind, offsetof(struct of, member), min, max,   \
-            __VA_ARGS__                                                                                      \
-    }
+/* clang-format off */
+#define FIELD(name, kind, of, member, min, max, ...) \
+    {SLICE_LITERAL(name), NATIVE_##kind, offsetof(struct of, member), min, max, __VA_ARGS__}
+/* clang-format on */
 #define PARAM(name, kind, ...)          FIELD(name, kind, request, __VA_ARGS__)
 #define RESULT(name, kind, member, max) FIELD(name, kind, reply, member, 0, max, NATIVE_ALL, false)
 

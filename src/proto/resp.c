@@ -311,7 +311,8 @@ static size_t resp_write_head(char out[RESP_HEAD_BYTES], char sign, int64_t numb
 static void resp_put_head(const struct resp_out *out, char sign, int64_t number)
 {
     char head[RESP_HEAD_BYTES];
-    buf_put(out->to, slice_of(head, resp_write_head(head, sign, number)));
+    size_t len = resp_write_head(head, sign, number);
+    buf_put(out->to, slice_of(head, len));
 }
 
 static void resp_end_line(const struct resp_out *out)

@@ -50,8 +50,8 @@ static bool watches_visit(void *ctx, const struct event *event)
     for (struct link *item = walk->replica->watches.next; item != &walk->replica->watches; item = next) {
         next = item->next;
         const struct replica_watch *w = CONTAINER(item, struct replica_watch, link);
-        bool new = event->index > w->index || (event->index == w->index && event->ordinal >= w->ordinal);
-        if (new &&replica_watch_wants(w, event->key)) {
+        bool unseen = event->index > w->index || (event->index == w->index && event->ordinal >= w->ordinal);
+        if (unseen && replica_watch_wants(w, event->key)) {
             list_remove(item);
             list_push(&walk->woken, item);
         }

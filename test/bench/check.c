@@ -191,9 +191,9 @@ int main(int argc, char **argv)
                 BENCH_CLIENTS_MAX);
         return 2;
     }
-    if (b == NULL || (b->history = history_new()) == NULL) {
-        return 1;
-    }
+    ensure(b != NULL);
+    b->history = history_new();
+    ensure(b->history != NULL);
     b->rng.state = 1;
     b->client_count = (uint32_t)clients;
     for (uint32_t i = 0; i < b->client_count; i++) {

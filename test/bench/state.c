@@ -65,8 +65,8 @@ static void bench_report(struct bench *b, const char *name)
 
 static struct slice bench_name(const char *prefix, uint64_t i, char text[BENCH_KEY_SIZE])
 {
-    return slice_of(text, (size_t)snprintf(text, BENCH_KEY_SIZE, "%s:%012" PRIu64, prefix,
-                                           i * 618033988751u % 1000000000000u));
+    snprintf(text, BENCH_KEY_SIZE, "%s:%012" PRIu64, prefix, i * 618033988751u % 1000000000000u);
+    return slice_str(text);
 }
 
 static void bench_apply(struct bench *b, struct command *c)

@@ -183,15 +183,14 @@ uint64_t faults_deadline(const struct faults *f);
 void faults_end(struct sim_world *w); /* everything works from now on */
 
 /* operator.c: everything it asks for it asks of whoever leads. */
-struct operator
-{
+struct sim_operator {
     uint64_t change_at_ms[SIM_GROUPS_MAX];
     uint64_t transfer_at_ms[SIM_GROUPS_MAX];
     uint64_t change_mean_ms;
 };
-void operator_init(struct operator* o, struct sim_world *w);
-void operator_turn(struct operator* o, struct sim_world *w);
-uint64_t operator_deadline(const struct operator* o);
+void operator_init(struct sim_operator *o, struct sim_world *w);
+void operator_turn(struct sim_operator *o, struct sim_world *w);
+uint64_t operator_deadline(const struct sim_operator *o);
 /* After healing, one step towards a group of voters that all exist. False: nothing is left to do. */
 bool operator_mend(struct sim_world *w, size_t group);
 

@@ -9,9 +9,9 @@
 
 #define CAUGHT_UP_ENTRIES 64u
 
-void operator_init(struct operator* o, struct sim_world *w)
+void operator_init(struct sim_operator *o, struct sim_world *w)
 {
-    *o = (struct operator){.change_mean_ms = 50 + world_below(w, 400)};
+    *o = (struct sim_operator){.change_mean_ms = 50 + world_below(w, 400)};
     for (size_t g = 0; g < w->groups_n; g++) {
         o->change_at_ms[g] = world_soon(w, o->change_mean_ms);
         o->transfer_at_ms[g] = world_soon(w, 1000);
@@ -192,7 +192,7 @@ static void operator_transfer(struct sim_world *w, size_t group)
     node_drain(leader, group);
 }
 
-void operator_turn(struct operator* o, struct sim_world *w)
+void operator_turn(struct sim_operator *o, struct sim_world *w)
 {
     for (size_t g = 0; g < w->groups_n; g++) {
         if (w->now >= o->change_at_ms[g]) {
@@ -206,7 +206,7 @@ void operator_turn(struct operator* o, struct sim_world *w)
     }
 }
 
-uint64_t operator_deadline(const struct operator* o)
+uint64_t operator_deadline(const struct sim_operator *o)
 {
     uint64_t next = UINT64_MAX;
     for (size_t g = 0; g < SIM_GROUPS_MAX; g++) {

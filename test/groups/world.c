@@ -310,18 +310,18 @@ static void world_found(struct sim_world *w)
 static void world_faulty(struct sim_world *w, struct load *load)
 {
     struct faults faults;
-    struct operator operator;
+    struct sim_operator admin;
     uint64_t end = w->now + FAULTY_MS_MIN + world_below(w, FAULTY_MS_MAX - FAULTY_MS_MIN);
     faults_init(&faults, w);
-    operator_init(&operator, w);
+    operator_init(&admin, w);
     while (w->now < end) {
         world_turn(w);
         faults_turn(&faults, w);
-        operator_turn(&operator, w);
+        operator_turn(&admin, w);
         world_load(w, load);
         uint64_t next = world_load_deadline(w, load);
         uint64_t fault = faults_deadline(&faults);
-        uint64_t change = operator_deadline(&operator);
+        uint64_t change = operator_deadline(&admin);
         next = fault < next ? fault : next;
         next = change < next ? change : next;
         world_pass(w, next < end ? next : end);

@@ -551,7 +551,7 @@ int main(int argc, char **argv)
         {"help", 'h', ARG_SWITCH, NULL, NULL, "this text", .on = &h.tool.help},
     };
     h.tool = (struct tool){.name = "hammer", .check = hammer_check, .run = hammer_main};
-    char fresh[32];
+    static char fresh[32];
     snprintf(fresh, sizeof(fresh), "hammer%" PRIx64, uv_hrtime());
     h.prefix = fresh;
     const struct arg_set flags = {.rows = rows, .n = sizeof(rows) / sizeof(rows[0])};

@@ -270,7 +270,7 @@ int main(int argc, char **argv)
         {"help", 'h', ARG_SWITCH, NULL, NULL, "this text", .on = &t.tool.help},
     };
     t.tool = (struct tool){.name = "tally", .check = tally_check, .run = tally_main};
-    char fresh[32];
+    static char fresh[32];
     snprintf(fresh, sizeof fresh, "tally%" PRIx64, uv_hrtime());
     t.prefix = fresh;
     const struct arg_set flags = {.rows = rows, .n = sizeof rows / sizeof rows[0]};

@@ -34,13 +34,14 @@ static const struct arg_set set = {rows, sizeof rows / sizeof rows[0], "DKVTEST_
 #define ARGC_MAX 10
 
 static char *argv[ARGC_MAX + 1];
+static char program[] = "program";
 static struct buf why;
 
 /* Parse a command line of words without spaces. Words are split in place. */
 static dkv_err parse(char *line, bool stop_at_operand, int *operands)
 {
     struct arg_input in = {.argc = 1, .argv = argv, .stop_at_operand = stop_at_operand};
-    argv[0] = (char *)(uintptr_t) "program";
+    argv[0] = program;
     char *rest = NULL;
     for (char *word = strtok_r(line, " ", &rest); word != NULL; word = strtok_r(NULL, " ", &rest)) {
         ck_assert_int_lt(in.argc, ARGC_MAX);
@@ -254,7 +255,7 @@ static dkv_err parse_file(const char *text, size_t len, const char *flag)
     ck_assert_uint_le(len, sizeof file_text);
     memcpy(file_text, text, len);
     file = (struct arg_file){.name = "dkv.conf", .text = file_text, .len = len};
-    argv[0] = (char *)(uintptr_t) "program";
+    argv[0] = program;
     argv[1] = (char *)(uintptr_t)flag;
     buf_reset(&why);
     dkv_err err = args_parse(&set, &in, &why);

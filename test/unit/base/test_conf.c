@@ -140,7 +140,7 @@ START_TEST(what_is_written_is_read_alike)
     static const char letters[] = "ab =#\"\t,";
     struct rng rng = {4711};
     for (int round = 0; round < 2000; round++) {
-        char value[9];
+        char value[9] = "";
         size_t len = rng_next(&rng) % sizeof value;
         struct buf text = {0};
         struct buf why = {0};

@@ -38,18 +38,11 @@ START_TEST(only_the_shortest_decimal_form_of_64_bits_is_a_number)
 }
 END_TEST
 
-#define MISSING                                                                                              \
-    {                                                                                                        \
-        .kind = MODEL_MISSING                                                                                \
-    }
-#define NUMBER(x)                                                                                            \
-    {                                                                                                        \
-        .kind = MODEL_NUMBER, .n = (x)                                                                       \
-    }
-#define TEXT(x)                                                                                              \
-    {                                                                                                        \
-        .kind = MODEL_TEXT, .n = (x)                                                                         \
-    }
+/* clang-format off */
+#define MISSING   {.kind = MODEL_MISSING}
+#define NUMBER(x) {.kind = MODEL_NUMBER, .n = (x)}
+#define TEXT(x)   {.kind = MODEL_TEXT, .n = (x)}
+/* clang-format on */
 
 START_TEST(an_answer_fits_or_not_and_moves_the_register)
 {

@@ -144,7 +144,7 @@ START_TEST(a_window_is_found_in_a_long_history)
     uint32_t client = history_client(h, slice_str("c"));
     for (unsigned i = 0; i < N; i++) {
         char name[16];
-        snprintf(name, sizeof name, "v%u", i == N - 10 ? N - 20 : i); /* an old value, once */
+        snprintf(name, sizeof name, "v%u", i == N - 10 ? N - 20u : i); /* an old value, once */
         struct model_value v = history_value(h, slice_str(name));
         struct model_op put = {.verb = MODEL_PUT, .a = v};
         if (i != N - 10) {

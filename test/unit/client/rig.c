@@ -23,7 +23,7 @@ static void rig_begin(struct rig *r, const struct client_config *with)
         endpoints[i] = rig_address(i);
     }
     config.endpoints = endpoints;
-    const struct client_seed seed = {.identity = "the rig's client", .jitter = 1};
+    const struct client_seed seed = {.identity = "client of a rig", .jitter = 1};
     ck_assert_int_eq(client_core_init(&r->core, &config, &seed), DKV_OK);
 }
 

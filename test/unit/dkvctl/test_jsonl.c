@@ -5,10 +5,7 @@
 #include "base/rng.h"
 #include "dkvctl/jsonl.h"
 
-#define BYTES(text)                                                                                          \
-    {                                                                                                        \
-        (const uint8_t *)(text), sizeof(text) - 1                                                            \
-    }
+#define BYTES SLICE_LITERAL
 
 /* What is written so is read so, and the other way round. */
 static const struct {

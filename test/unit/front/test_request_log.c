@@ -8,15 +8,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static int caught;
+static FILE *caught;
 
 /* What is logged from now on is kept. */
 static void catch_lines(void)
 {
-    FILE *f = tmpfile();
-    ck_assert_ptr_nonnull(f);
-    caught = fileno(f);
-    ck_assert_int_eq(dup2(caught, STDERR_FILENO), STDERR_FILENO);
+    caught = tmpfile();
+    ck_assert_ptr_nonnull(caught);
+    ck_assert_int_eq(dup2(fileno(caught), STDERR_FILENO), STDERR_FILENO);
     log_set_level(LOG_INFO);
 }
 
@@ -24,7 +23,7 @@ static void catch_lines(void)
 static const char *line(const char *event, unsigned nth)
 {
     static char text[1u << 20];
-    ssize_t n = pread(caught, text, sizeof text - 1, 0);
+    ssize_t n = pread(fileno(caught), text, sizeof text - 1, 0);
     ck_assert_int_ge(n, 0);
     text[n] = '\0';
     char *at = text;

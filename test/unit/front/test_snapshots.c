@@ -27,7 +27,6 @@
     } while (0)
 
 static struct world *world;
-static uint32_t nodes;
 static uint64_t version; /* of all values; rises by 1 with every fill */
 
 /* ---- the cluster -------------------------------------------------------------------------------------- */
@@ -42,7 +41,6 @@ static void await_voting(uint32_t id)
 
 static void begin(uint64_t seed, uint32_t n)
 {
-    nodes = n;
     version = 0;
     world = world_new(seed, n, n, 1);
     world->snapshot_bytes = NEVER;

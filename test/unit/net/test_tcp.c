@@ -7,6 +7,7 @@
 #include <arpa/inet.h>
 #include <check.h>
 #include <dlfcn.h>
+#include <errno.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <semaphore.h>
@@ -603,7 +604,7 @@ static int deaf_listener(struct address *a, int *callers, int n)
     ck_assert_int_eq(listen(fd, 0), 0);
     for (int i = 0; i < n; i++) {
         callers[i] = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
-        (void)connect(callers[i], (struct sockaddr *)&to, sizeof to);
+        ck_assert(connect(callers[i], (struct sockaddr *)&to, sizeof to) == 0 || errno == EINPROGRESS);
     }
     return fd;
 }

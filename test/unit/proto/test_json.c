@@ -310,7 +310,7 @@ START_TEST(a_line_of_the_log_is_a_document_whatever_bytes_it_tells_of)
     struct rng rng = {.state = 1};
     struct buf scratch = {0};
     for (unsigned i = 0; i < 20000; i++) {
-        uint8_t bytes[24];
+        uint8_t bytes[24] = {0};
         char json[LOG_JSON_BYTES(400)];
         struct buf line = {0};
         size_t n = (size_t)rng_below(&rng, sizeof bytes);

@@ -72,10 +72,7 @@ START_TEST(what_is_no_body_of_events_is_refused)
 #define HEAD                                                                                                 \
     "\x81\xa6"                                                                                               \
     "events\x91"
-#define BYTES(s)                                                                                             \
-    {                                                                                                        \
-        (const uint8_t *)(s), sizeof(s) - 1                                                                  \
-    }
+#define BYTES SLICE_LITERAL
     static const struct {
         struct slice body;
         dkv_err err;

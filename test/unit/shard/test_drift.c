@@ -48,7 +48,7 @@ static const struct {
 
 START_TEST(a_majority_of_the_voters_decides_and_nothing_less)
 {
-    uint64_t voters[REPLICAS_MAX];
+    uint64_t voters[REPLICAS_MAX] = {0};
     struct drift_votes v = {.n = 0};
     uint64_t hash = 0;
     for (size_t i = 0; i < 2; i++) {

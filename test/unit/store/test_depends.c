@@ -152,10 +152,7 @@ END_TEST
 
 START_TEST(a_record_that_cannot_be_is_refused)
 {
-#define BYTES(s)                                                                                             \
-    {                                                                                                        \
-        (const uint8_t *)(s), sizeof(s) - 1                                                                  \
-    }
+#define BYTES SLICE_LITERAL
     static const struct {
         struct table_record record;
         dkv_err err;

@@ -281,16 +281,13 @@ END_TEST
 #define PUT_3    EVENT("\3", "\1", "\1", "\1", "\1", "kv")
 #define DELETE_5 EVENT("\5", "\2", "\1", "\1", "\0", "k")
 
+/* clang-format off */
+#define BYTES         SLICE_LITERAL
+#define PAGE_6(bytes) {BYTES(PLACE("\6")), BYTES(bytes), .id = 6, .version = 1}
+/* clang-format on */
+
 START_TEST(a_record_that_cannot_be_is_refused)
 {
-#define BYTES(s)                                                                                             \
-    {                                                                                                        \
-        (const uint8_t *)(s), sizeof(s) - 1                                                                  \
-    }
-#define PAGE_6(bytes)                                                                                        \
-    {                                                                                                        \
-        BYTES(PLACE("\6")), BYTES(bytes), .id = 6, .version = 1                                              \
-    }
     static const struct table_record sound[] = {
         {BYTES(PLACE("\0")), BYTES("\2\0\0\0\0\0\0\0"), .version = 1},
         {BYTES(PLACE("\3")), BYTES(BEFORE("\0") PUT_3 DELETE_5), .id = 3, .version = 1},

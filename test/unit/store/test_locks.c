@@ -72,8 +72,8 @@ static void twin_step(struct tree *l, struct twin_lock *twin, struct rng *rng, u
     char text[16];
     uint64_t which = rng_below(rng, TWIN_NAMES);
     struct twin_lock *one = &twin[which];
-    struct slice name =
-        slice_of(text, (size_t)snprintf(text, sizeof text, "lock%llu", (unsigned long long)which));
+    snprintf(text, sizeof text, "lock%llu", (unsigned long long)which);
+    struct slice name = slice_str(text);
     uint64_t token = rng_below(rng, 3) == 0 ? 1 + rng_below(rng, index) : one->token;
     uint64_t expires = 1 + rng_below(rng, 1000);
     uint64_t until = 0;

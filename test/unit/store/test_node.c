@@ -9,10 +9,7 @@ Suite *node_suite(void);
 
 /* Sets of keys in ascending order that are unkind to eight-byte heads; NUL bytes come as \0 with their
  * length. */
-#define K(text)                                                                                              \
-    {                                                                                                        \
-        (const uint8_t *)(text), sizeof(text) - 1                                                            \
-    }
+#define K SLICE_LITERAL
 static const struct {
     struct slice keys[12];
     size_t n;

@@ -93,7 +93,8 @@ static void put_ok(struct tree *t, struct slice key, uint64_t id)
 
 static struct slice numbered(uint64_t i, char text[TWIN_KEY_BYTES])
 {
-    return slice_of(text, (size_t)snprintf(text, TWIN_KEY_BYTES, "key:%08llu", (unsigned long long)i));
+    snprintf(text, TWIN_KEY_BYTES, "key:%08llu", (unsigned long long)i);
+    return slice_str(text);
 }
 
 /* Keys with much in common, with zeroes at the end, one the beginning of the other: few enough that they

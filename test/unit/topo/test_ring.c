@@ -15,7 +15,8 @@ Suite *ring_suite(void);
 
 static struct slice numbered(uint64_t i, char text[32])
 {
-    return slice_of(text, (size_t)snprintf(text, 32, "key:%llu", (unsigned long long)i));
+    snprintf(text, 32, "key:%llu", (unsigned long long)i);
+    return slice_str(text);
 }
 
 static const struct {
@@ -92,7 +93,7 @@ START_TEST(one_more_shard_takes_its_share_and_nothing_else_moves)
                 moved++;
             }
         }
-        double share = (double)moved / KEYS * (shards + 1);
+        double share = moved / (double)KEYS * (shards + 1);
         ck_assert_msg(share > 0.75 && share < 1.25, "%u shards: %.3f of an even share", shards, share);
         ring_free(before);
         ring_free(after);
@@ -111,9 +112,9 @@ START_TEST(shares_spread_by_less_than_an_eighth_at_128_points)
         sum += share;
         squares += (share - 1) * (share - 1);
     }
-    double deviation = sqrt(squares / SHARDS);
+    double deviation = sqrt(squares / (double)SHARDS);
     printf("64 shards of 128 points: standard deviation %.1f %% of an even share\n", 100 * deviation);
-    ck_assert_double_eq_tol(sum / SHARDS, 1, 0.0001);
+    ck_assert_double_eq_tol(sum / (double)SHARDS, 1, 0.0001);
     ck_assert_double_lt(deviation, 0.125); /* in theory 1 / sqrt(128) = 8.8 % */
     ring_free(r);
 }

@@ -208,7 +208,7 @@ static size_t rig_mark_count(const struct rig *r)
 void rig_entries(struct rig *r, uint32_t group, uint64_t first, size_t n, size_t len)
 {
     static const enum entry_type types[] = {ENTRY_COMMAND, ENTRY_BARRIER, ENTRY_CHANGE};
-    uint8_t data[8192];
+    uint8_t data[8192] = {0};
     struct entry entries[64];
     ck_assert(n <= sizeof entries / sizeof entries[0] && len <= sizeof data);
     struct rng rng = {first};

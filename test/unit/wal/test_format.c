@@ -101,7 +101,7 @@ END_TEST
 
 START_TEST(records_of_every_length_return_as_they_went)
 {
-    static const uint8_t bytes[40] = "forty bytes at most, of which some are 0";
+    static const uint8_t bytes[40] = "forty bytes at most, the last ones zero";
     for (size_t len = 0; len <= sizeof bytes; len++) {
         struct entry e = {.term = 1ull << 40, .type = ENTRY_CHANGE, .data = slice_of(bytes, len)};
         struct buf b = {0};

@@ -264,7 +264,8 @@ void twin_entry(struct twin *t, uint32_t group, uint64_t index)
     uint8_t data[1024];
     struct entry e = {.term = ++t->terms, .type = ENTRY_COMMAND};
     if (index < INDEX_MOST) {
-        e.data = slice_of(data, twin_data(e.term, data));
+        size_t len = twin_data(e.term, data);
+        e.data = slice_of(data, len);
         uint64_t batch = journal_put_entries(t->rig.journal, group, index, &e, 1);
         twin_add(t,
                  (struct op){.kind = OP_ENTRY, .group = group, .a = index, .term = e.term, .batch = batch});
