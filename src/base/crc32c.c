@@ -1,4 +1,4 @@
-/* crc32c.c - CRC-32C by the SSE 4.2 instruction, or by a table of half bytes. */
+/* crc32c.c - CRC-32C by the instruction of x86-64 or of arm64, or by a table of half bytes. */
 #include "base/crc32c.h"
 
 #include "base/crc32c_internal.h"
@@ -42,6 +42,31 @@ __attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, str
 uint32_t crc32c_more(uint32_t crc, struct slice s)
 {
     return __builtin_cpu_supports("sse4.2") ? crc32c_sse42(crc, s) : crc32c_portable(crc, s);
+}
+
+#elif defined __AARCH64EL__
+
+#include <sys/auxv.h>
+
+/* Not by arm_acle.h: clang 14 has these there only if the whole program may use them. */
+static uint32_t crc32c_arm(uint32_t crc, struct slice s)
+{
+    size_t i = 0;
+    crc = ~crc;
+    for (; s.len - i >= sizeof(uint64_t); i += sizeof(uint64_t)) {
+        uint64_t word;
+        memcpy(&word, s.data + i, sizeof word);
+        __asm__ volatile(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+    }
+    for (; i < s.len; i++) {
+        __asm__ volatile(".arch_extension crc\n\tcrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(s.data[i]));
+    }
+    return ~crc;
+}
+
+uint32_t crc32c_more(uint32_t crc, struct slice s)
+{
+    return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0 ? crc32c_arm(crc, s) : crc32c_portable(crc, s);
 }
 
 #else
