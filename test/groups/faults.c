@@ -80,8 +80,8 @@ static void faults_fail(struct faults *f, struct sim_world *w)
     struct sim_node *n = faults_any(w);
     f->fail_at_ms = world_soon(w, 2000);
     if (n->state != NODE_DOWN) {
-        memdisk_fail_write(n->disk, (unsigned)world_below(w, 20),
-                           world_chance(w, 50) ? DKV_IO : DKV_NO_SPACE);
+        dkv_err err = world_chance(w, 50) ? DKV_IO : DKV_NO_SPACE;
+        memdisk_fail_write(n->disk, (unsigned)world_below(w, 20), err);
     }
 }
 

@@ -219,7 +219,8 @@ static void fault_look(struct faults *f)
     static const enum op ops[] = {OP_STATUS, OP_HEALTH, OP_METRICS, OP_READ_SNAPSHOT};
     const struct map *map = f->sim->world->map;
     enum op op = ops[faults_below(f, sizeof ops / sizeof ops[0])];
-    fault_ask(f, op, any_shard(f), map_node(map, faults_any_node(f))->name);
+    const char *node = map_node(map, faults_any_node(f))->name;
+    fault_ask(f, op, any_shard(f), node);
 }
 
 /* ---- memory ------------------------------------------------------------------------------------------- */
