@@ -1,6 +1,7 @@
 # peers.sh - etcd and Redis as children of a script, to be compared with; source it after cluster.sh.
 #
 #   peers_need etcd|redis       get it from Debian, if it is missing; false: it cannot be had, and why was said
+#   peers_version etcd|redis    of the one that was got
 #   etcd_start                  three nodes, until each answers a linearizable read
 #   redis_start FSYNC REPLICAS  Redis with appendfsync FSYNC, until its replicas follow
 #
@@ -21,6 +22,13 @@ peers_need() { # etcd|redis
     fi
 }
 
+peers_version() { # etcd|redis
+    case $1 in
+    etcd) "$BIN/peers/usr/bin/etcd" --version ;;
+    redis) (exec -a redis-server redis-check-rdb --version) ;;
+    esac | sed -nE 's/^(etcd Version: |Redis server v=)([^ ]*).*/\2/p'
+}
+
 # Debian's redis-check-rdb is the server under another name, and brings no service that would be started.
 peers_get_redis() {
     command -v redis-check-rdb || "$peers_root/scripts/setup" redis-tools
@@ -29,15 +37,19 @@ peers_get_redis() {
 # The server is unpacked, not installed: the package would start it as a service. Its own client needs the Go packages.
 peers_get_etcd() {
     local dir=$BIN/peers go=(env GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="$BIN/peers/cache" go)
+    local sources=/usr/share/gocode/src/go.etcd.io/etcd client=clientv3
     mkdir -p "$dir"
-    if [[ ! -d /usr/share/gocode/src/go.etcd.io/etcd ]] || ! command -v go; then
+    if [[ ! -d $sources ]] || ! command -v go; then
         "$peers_root/scripts/setup" golang-go golang-etcd-server-dev || return
     fi
     if [[ ! -x $dir/usr/bin/etcd ]]; then
         (cd "$dir" && apt-get download etcd-server && dpkg-deb -x etcd-server_*.deb . && rm etcd-server_*.deb) || return
     fi
-    [[ $dir/etcd-load -nt $peers_root/test/bench/etcd.go ]] ||
-        "${go[@]}" build -o "$dir/etcd-load" "$peers_root/test/bench/etcd.go"
+    if [[ ! $dir/etcd-load -nt $peers_root/test/bench/etcd.go ]]; then
+        [[ -d $sources/$client ]] || client=client/v3 # its name since etcd 3.5
+        sed "s|etcd/clientv3|etcd/$client|" "$peers_root/test/bench/etcd.go" >"$dir/etcd.go" &&
+            "${go[@]}" build -o "$dir/etcd-load" "$dir/etcd.go"
+    fi
 }
 
 # --- etcd -----------------------------------------------------------------------------------------------------
