@@ -398,11 +398,8 @@ static void survey_read_disks(struct survey *s, const struct map *map, const str
         const struct pack_value *item = pack_at(v, i);
         bool read = pack_get_bytes(pack_at(item, 0), &name) && pack_get_bytes(pack_at(item, 1), &word);
         const struct map_node *node = read ? map_node_named(map, name) : NULL;
-        for (enum disk_health d = DISK_WELL; node != NULL && d <= DISK_SLOW; d++) {
-            if (slice_eq(word, slice_str(disk_health_name(d)))) {
-                s->answered[node->id] = true;
-                s->disks[node->id] = d;
-            }
+        if (node != NULL && disk_health_named(word, &s->disks[node->id])) {
+            s->answered[node->id] = true;
         }
     }
 }

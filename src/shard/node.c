@@ -466,6 +466,17 @@ const char *disk_health_name(enum disk_health health)
     return names[health];
 }
 
+bool disk_health_named(struct slice name, enum disk_health *out)
+{
+    for (enum disk_health health = DISK_WELL; health <= DISK_SLOW; health++) {
+        if (slice_eq(name, slice_str(disk_health_name(health)))) {
+            *out = health;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool node_is_voting(const struct node *n)
 {
     return n->state == NODE_VOTING;

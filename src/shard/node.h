@@ -197,7 +197,8 @@ void node_limit_memory(struct node *n, uint64_t bytes);
 
 /* Is the disk fit for leading (shard/node_disk.h)? Why it is not, in words; nothing if it is. */
 enum disk_health { DISK_WELL, DISK_FULL, DISK_SLOW };
-const char *disk_health_name(enum disk_health health); /* "well", "full", "slow" */
+const char *disk_health_name(enum disk_health health);            /* "well", "full", "slow" */
+bool disk_health_named(struct slice name, enum disk_health *out); /* false: none is called so */
 enum disk_health node_disk_health(const struct node *n);
 void node_explain_disk(const struct node *n, struct buf *out);
 

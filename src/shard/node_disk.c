@@ -24,8 +24,8 @@ static bool disk_read_health(struct slice body, enum disk_health *health)
     struct slice word;
     bool read = doc != NULL && pack_parse(doc, body, &root) == DKV_OK;
     *health = DISK_WELL;
-    if (read && pack_get_bytes(pack_find(root, "disk"), &word) && !slice_eq(word, slice_str("well"))) {
-        *health = slice_eq(word, slice_str("full")) ? DISK_FULL : DISK_SLOW;
+    if (read && pack_get_bytes(pack_find(root, "disk"), &word) && !disk_health_named(word, health)) {
+        *health = DISK_SLOW; /* a complaint of a newer version: not well, and not known to be full */
     }
     pack_doc_free(doc);
     return read;
