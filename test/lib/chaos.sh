@@ -1,6 +1,7 @@
 # chaos.sh - what the demonstrations in scripts/chaos share; source it first, it brings cluster.sh.
 #
 #   chaos_flags "$@"      COUNT, --bin DIR and --help, which prints the comment at the top of the script
+#   chaos_need PACKAGE... before own_world: on Debian, scripts/setup installs those that are missing. Exit 77 if it cannot
 #   chaos_begin           after cluster_start: clients begin to work on the cluster and write down what they see
 #   chaos_ballast         beside them large values are written, so that faults meet snapshots and reused segments
 #   hurt NAME [WORDS]     from now on what goes wrong is called so: before it is done
@@ -17,6 +18,15 @@ BALLAST=
 chaos_flags() { # [COUNT] [--bin DIR]
     script_flags '' "$@"
     COUNT=${NUMBERS[0]:-$COUNT}
+}
+
+# One at a time, as scripts/soak runs several demonstrations and apt bears no second one.
+chaos_need() {
+    local setup
+    setup=$(dirname "${BASH_SOURCE[0]}")/../../scripts/setup
+    if quiet command -v dpkg-query && [[ $(dpkg-query -W -f '${db:Status-Status}\n' "$@" 2>&1 | sort -u) != installed ]]; then
+        flock "$setup" "$setup" "$@" || { say "NOT SHOWN: needs the packages $*" && exit 77; }
+    fi
 }
 
 chaos_begin() {
