@@ -52,12 +52,12 @@ say "24 holders one after the other"
 # A holder that dies takes its command with it, and is succeeded when its lease is over.
 mine=00112233445566778899aabbccddeeff
 expect 0 ctl --request-id "$mine:1" lock "$lock" -- true
-"$BIN/dkvctl" -e "$ENDPOINTS" lock "$lock" --ttl 2s -- sh -c "echo \$DKV_FENCE >'$DIR/fence'; exec sleep 600" &
+"$BIN/dkvctl" -e "$ENDPOINTS" lock "$lock" --ttl 2s -- \
+    sh -c "echo \$DKV_FENCE >'$DIR/fence'; exec tail --pid=$$ -f /dev/null" &
 holder=$!
 OTHERS+=("$holder")
 wait_until 20 "a holder" test -s "$DIR/fence"
 child=$(pgrep -P "$holder")
-OTHERS+=("$child")
 expect 4 ctl lock "$lock" --wait 0s -- true
 expect 4 ctl --request-id "$mine:1" lock "$lock" --wait 0s -- touch "$DIR/ran" # it had the lock once
 [[ ! -e $DIR/ran ]] || fail "a repeated request ran its command while another held the lock"

@@ -40,9 +40,10 @@ say "$OUT"
 
 # dkv answers as Redis 7.0 does, which has no watch, lib-ver and io-thread.
 numbers_of() { # PORT
-    redis-cli -p "$1" client info | tr ' ' '\n' | sed -n 's/=-\{0,1\}[0-9]*$//p' | grep -Ev 'name|^(watch|lib-ver|io-thread)$'
+    redis-cli -p "$1" client info | tr ' ' '\n' | sed -n 's/=-\{0,1\}[0-9]*$//p' | grep -v name
 }
-diff <(numbers_of "$redis") <(numbers_of "$(client_port n1)") || fail "CLIENT INFO has other numbers than that of Redis"
+diff <(numbers_of "$redis" | grep -Evx 'watch|lib-ver|io-thread') <(numbers_of "$(client_port n1)") ||
+    fail "CLIENT INFO has other numbers than that of Redis"
 expect 0 "$python" -c "import redis; redis.Redis(port=$(client_port n1)).client_info()"
 
 # The manual has every command with its arguments, as redis-cli shows them while one types, and no other.

@@ -31,7 +31,7 @@ LEAKS=0
 declare -A PIDS=() RELAYED=() HOSTS=()
 BUGS='(ERROR|WARNING): [A-Z][a-z]+Sanitizer|runtime error:|ensure failed|^ensure' # in a log: of the program itself
 declare -a MOUNTS=()
-declare -a OTHERS=() # pids of helpers (strace, hammer) that die with the script
+declare -a OTHERS=() # pids of helpers (strace, hammer): children that die with the script
 
 say() { printf '  %s\n' "$*"; }
 
@@ -264,11 +264,15 @@ nodes_are_alive() {
     done
 }
 
+# The number of a helper that has ended long ago may be another process's by now.
+process_is_child() { [[ $(sed 's/.*) . \([0-9]*\).*/\1/' "/proc/$1/stat" 2>/dev/null) == "$BASHPID" ]]; } # PID
+
 cluster_cleanup() {
     local code=$? pid mount
     trap - EXIT TERM INT HUP
     set +e
     for pid in "${OTHERS[@]}" "${PIDS[@]}"; do
+        process_is_child "$pid" || continue
         kill -CONT "$pid" 2>/dev/null
         kill -KILL "$pid" 2>/dev/null
         wait "$pid" 2>/dev/null # one by one: else bash tells of each that was killed

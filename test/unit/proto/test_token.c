@@ -164,7 +164,7 @@ END_TEST
 
 START_TEST(what_no_encoder_writes_is_refused)
 {
-#define BYTES(s) slice_of(s, sizeof(s) - 1)
+#define BYTES SLICE_LITERAL
     const struct {
         struct slice bytes;
         dkv_err err;
