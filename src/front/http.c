@@ -95,9 +95,11 @@ static void http_on_reply(struct router_call *call, const struct reply *reply)
     struct http_call *c = CONTAINER(call, struct http_call, call);
     c->http->writing -= op_is_write(call->request.op) ? 1 : 0;
     router_count(call, reply);
-    if (!c->streams) {
-        http_describe(c, reply);
+    if (c->streams) { /* it has had its status; without room it is ended, and the client comes back */
+        c->on_reply(c, reply);
+        return;
     }
+    http_describe(c, reply);
     if (!op_is_change(call->request.op) && reply->value.len > c->web->ops->room(c->web)) {
         http_answer_detail(c, 503, "too many long answers are on their way");
     } else if (reply->err == DKV_OK || c->all_replies) {

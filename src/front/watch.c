@@ -21,10 +21,14 @@
 #define ANSWER_MS    200u /* before the deadline, at most: so that the answer arrives in time */
 #define QUOTA_EVENTS 16u  /* of a shard, at least, in one answer */
 
+#define TURN_CREDIT (1u << 20)
+#define LOOK_COST   1024u /* of finding a place in a ring, or of asking another node */
+
 void watches_init(struct watches *ws)
 {
-    *ws = (struct watches){.look_ms = UINT64_MAX};
+    *ws = (struct watches){.credit = TURN_CREDIT, .look_ms = UINT64_MAX};
     list_init(&ws->waiting);
+    list_init(&ws->in_line);
     list_init(&ws->parked);
 }
 
@@ -51,11 +55,20 @@ struct watch_check {
     struct watch_part *part; /* NULL: the watch was answered */
 };
 
+/* Nothing up to that index is for part. Its place may be further on: another replica may have been ahead. */
+static void watch_move_behind(struct watch_part *part, uint64_t index)
+{
+    if (part->place.index <= index) {
+        part->place = (struct token_place){.shard = part->shard, .index = index + 1};
+    }
+}
+
 /* What was on its way for part is no longer: for nobody, or for the next watch. */
 static void watch_release(struct watch_part *part)
 {
     if (part->state == PART_WAITING) {
         replica_unwatch(&part->wait);
+        watch_move_behind(part, part->wait.quiet);
     } else if (part->state == PART_ASKED) {
         watch_ask_park(part);
     } else if (part->state == PART_CHECKING) {
@@ -67,6 +80,7 @@ static void watch_release(struct watch_part *part)
 static void watch_let_go(struct watch *w)
 {
     list_remove(&w->link);
+    list_remove(&w->line);
     for (uint32_t i = 0; i < w->part_count; i++) {
         struct watch_part *part = &w->parts[i];
         ensure(part->state != PART_STARTING);
@@ -172,14 +186,14 @@ static struct replica *watch_replica(const struct watch_part *part)
     return node_reader(router_node(part->watch->call->router), part->shard);
 }
 
-/* Behind all that the state has, unless the place is further on: another replica may have been ahead. */
-static void watch_move_behind(struct watch_part *part, const struct state *state)
+/* Is there credit left? If not, the watch is looked at again when it is its turn. */
+static bool watch_has_credit(struct watch *w)
 {
-    uint64_t next = state_index(state) + 1;
-    if (part->place.index < next) {
-        part->place = (struct token_place){.shard = part->shard, .index = next};
+    struct watches *ws = &w->call->router->watches;
+    if (ws->credit == 0 && list_empty(&w->line)) {
+        list_push(&ws->in_line, &w->line);
     }
-    part->placed = true;
+    return ws->credit > 0;
 }
 
 struct watch_walk {
@@ -187,13 +201,14 @@ struct watch_walk {
     struct replica_watch filter;
     uint32_t n;
     size_t bytes;
-    bool full;
+    bool stopped; /* before the end: the answer has enough of this shard, or the credit is used up */
 };
 
 static bool watch_visit(void *ctx, const struct event *event)
 {
     struct watch_walk *walk = ctx;
     struct watch *w = walk->part->watch;
+    size_t cost = WATCH_STEP_COST + event->key.len;
     if (replica_watch_wants(&walk->filter, event->key)) {
         struct watched e = {.kind = (enum watched_kind)event->kind,
                             .key = event->key,
@@ -203,25 +218,28 @@ static bool watch_visit(void *ctx, const struct event *event)
                             .shard = walk->part->shard,
                             .ordinal = event->ordinal};
         bool fits = walk->n < w->quota && walk->bytes + watched_cost(&e) <= w->quota_bytes;
-        walk->full = walk->n > 0 && !fits;
-        if (walk->full) {
+        walk->stopped = walk->n > 0 && !fits;
+        if (walk->stopped) {
             return false;
         }
         watched_put(&w->items, &e);
         walk->n++;
         walk->bytes += watched_cost(&e);
+        cost += watched_cost(&e);
     }
     walk->part->place.index = event->index;
     walk->part->place.ordinal = event->ordinal + 1;
-    return true;
+    watches_spend(&w->call->router->watches, cost);
+    walk->stopped = !watch_has_credit(w);
+    return !walk->stopped;
 }
 
 _Static_assert((int)WATCHED_PUT == (int)EVENT_PUT && (int)WATCHED_DELETE == (int)EVENT_DELETE &&
                    (int)WATCHED_EXPIRE == (int)EVENT_EXPIRE,
                "an event goes out as it is");
 
-/* Take what the state has for this shard, as much as may be. */
-static void watch_collect(struct watch_part *part, const struct state *state)
+/* Take what the state has for this shard, as much as may be. True: that was all. */
+static bool watch_collect(struct watch_part *part, const struct state *state)
 {
     struct watch *w = part->watch;
     const struct events *events = state_events(state);
@@ -232,11 +250,12 @@ static void watch_collect(struct watch_part *part, const struct state *state)
         !events_each(events, part->place.index, part->place.ordinal, watch_visit, &walk)) {
         w->compacted = true;
     }
-    if (!walk.full) {
-        watch_move_behind(part, state);
+    if (!walk.stopped) {
+        watch_move_behind(part, state_index(state));
     }
     w->n += walk.n;
     w->bytes += walk.bytes;
+    return !walk.stopped;
 }
 
 static bool watch_has_answer(const struct watch *w)
@@ -249,15 +268,10 @@ static void watch_on_event(struct replica_watch *wait, dkv_err err);
 static void watch_wait_here(struct watch_part *part, struct replica *replica)
 {
     const struct request *q = &part->watch->call->request;
-    part->state = PART_WAITING;
-    part->wait = (struct replica_watch){
-        .key = q->key,
-        .by_prefix = q->by_prefix,
-        .index = part->place.index,
-        .ordinal = part->place.ordinal,
-        .cb = watch_on_event,
-    };
-    replica_watch(replica, &part->wait);
+    part->wait = (struct replica_watch){.key = q->key, .by_prefix = q->by_prefix, .cb = watch_on_event};
+    if (replica_watch(replica, &part->wait) == DKV_OK) {
+        part->state = PART_WAITING;
+    }
 }
 
 /* ---- one shard ---------------------------------------------------------------------------------------- */
@@ -318,16 +332,24 @@ static void watch_check_place(struct watch_part *part, struct replica *replica)
     }
 }
 
-/* What a shard with a place has; or wait for it, here or elsewhere. */
+static bool watch_has_room(const struct watch *w)
+{
+    return w->n == 0 || (w->n + w->quota <= w->limit && w->bytes < w->limit_bytes);
+}
+
+/* What a shard with a place has; or wait for it, here or elsewhere. Not while others start: the answer then is
+ * a cursor alone. */
 static void watch_part_look(struct watch_part *part)
 {
     struct watch *w = part->watch;
+    if (w->starts || !watch_has_room(w) || !watch_has_credit(w)) {
+        return;
+    }
     struct replica *replica = watch_replica(part);
     if (replica != NULL && watch_is_beyond(part, replica)) {
         watch_check_place(part, replica);
     } else if (replica != NULL) {
-        watch_collect(part, replica_state(replica));
-        if (!watch_has_answer(w)) {
+        if (watch_collect(part, replica_state(replica)) && !watch_has_answer(w)) {
             watch_wait_here(part, replica);
         }
     } else if (w->call->request.forwarded) {
@@ -335,6 +357,7 @@ static void watch_part_look(struct watch_part *part)
     } else {
         watch_ask(part);
     }
+    watches_spend(&w->call->router->watches, LOOK_COST);
 }
 
 static void watch_placed(struct watch_part *part)
@@ -359,7 +382,7 @@ static void watch_on_confirmed(struct replica_read *read, dkv_err err)
     part->state = PART_IDLE;
     if (err == DKV_OK && replica != NULL) {
         watch_placed(part);
-        watch_move_behind(part, replica_state(replica));
+        watch_move_behind(part, state_index(replica_state(replica)));
     } else if (err == DKV_UNAVAILABLE) {
         watch_give_up(part, err);
     } else {
@@ -385,15 +408,6 @@ static void watch_part_start(struct watch_part *part)
         watch_give_up(part, DKV_NOT_LEADER);
     } else {
         watch_ask(part);
-    }
-}
-
-static void watch_part_go(struct watch_part *part)
-{
-    if (part->placed) {
-        watch_part_look(part);
-    } else {
-        watch_part_start(part);
     }
 }
 
@@ -447,7 +461,7 @@ void watch_go_on(struct watch_part *part)
     if (watch_is_over(w) || part->err != DKV_OK) {
         return;
     }
-    if (part->placed && !w->starts) {
+    if (part->placed) {
         watch_part_look(part);
         (void)watch_is_over(w);
     }
@@ -458,6 +472,7 @@ static void watch_on_event(struct replica_watch *wait, dkv_err err)
     struct watch_part *part = CONTAINER(wait, struct watch_part, wait);
     struct watch *w = part->watch;
     part->state = PART_IDLE;
+    watch_move_behind(part, wait->quiet);
     if (err == DKV_OK) {
         watch_part_look(part);
         (void)watch_is_over(w);
@@ -466,84 +481,81 @@ static void watch_on_event(struct replica_watch *wait, dkv_err err)
 
 /* ---- the whole ---------------------------------------------------------------------------------------- */
 
-static bool watch_has_room(const struct watch *w)
+/* Go on with the shards of which nothing is on its way, from the first one on. */
+static void watch_go(struct watch *w)
 {
-    return w->n == 0 || (w->n + w->quota <= w->limit && w->bytes < w->limit_bytes);
+    for (uint32_t i = 0; i < w->part_count; i++) {
+        struct watch_part *part = &w->parts[(w->first + i) % w->part_count];
+        if (part->state == PART_IDLE && part->placed) {
+            watch_part_look(part);
+        } else if (part->state == PART_IDLE) {
+            watch_part_start(part);
+        }
+    }
 }
 
-/* Look at every shard, those of other nodes too, and answer or wait. */
+/* No answer can be given while the replica here confirms an index; that ends by the end of its patience. */
+static bool watch_is_starting(const struct watch *w)
+{
+    for (uint32_t i = 0; w->starts && i < w->part_count; i++) {
+        if (w->parts[i].state == PART_STARTING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Answer if there is something, or if it is the end; another node does not wait for a shard that is lost. */
+static void watch_settle(struct watch *w, bool end)
+{
+    end = end || (w->call->request.forwarded && w->parts[0].err != DKV_OK);
+    if (!watch_is_over(w) && end && !watch_is_starting(w)) {
+        watch_answer(w);
+    }
+}
+
 static void watch_look(struct watch *w)
 {
-    struct router *r = w->call->router;
-    uint32_t first = r->watches.turn++ % w->part_count;
-    for (uint32_t i = 0; i < w->part_count && watch_has_room(w); i++) {
-        watch_part_go(&w->parts[(first + i) % w->part_count]);
-    }
-    list_push(&r->watches.waiting, &w->link);
-    r->watches.look_ms = deadline_earlier(r->watches.look_ms, router_now(r) + LOOK_MS);
-    bool lost = w->call->request.forwarded && w->parts[0].err != DKV_OK;
-    if (!watch_is_over(w) && lost) {
-        watch_answer(w);
-    }
+    watch_go(w);
+    watch_settle(w, false);
 }
 
-/* The last word of a shard that waits here: none of what came meanwhile was asked for, but the place moves.
- */
-static void watch_part_end(struct watch_part *part)
-{
-    struct replica *replica = watch_replica(part);
-    if (part->state == PART_WAITING) {
-        replica_unwatch(&part->wait);
-        part->state = PART_IDLE;
-        if (replica != NULL) {
-            watch_collect(part, replica_state(replica));
-        }
-    }
-}
-
-/* Its time may be over; else shards of which nothing is on its way are tried again. */
-static void watch_look_again(struct watch *w)
-{
-    struct router *r = w->call->router;
-    bool over = r->stopped || w->call->abandoned || router_now(r) >= w->answer_ms;
-    for (uint32_t i = 0; i < w->part_count; i++) {
-        struct watch_part *part = &w->parts[i];
-        if (part->state == PART_STARTING) {
-            over = false; /* it ends by the end of its patience */
-        } else if (part->state == PART_IDLE && !over) {
-            watch_part_go(part);
-        }
-    }
-    for (uint32_t i = 0; i < w->part_count && over; i++) {
-        watch_part_end(&w->parts[i]);
-    }
-    over = over || (w->call->request.forwarded && w->parts[0].err != DKV_OK);
-    if (!watch_is_over(w) && over) {
-        watch_answer(w);
-    }
-}
-
-void watches_turn(struct router *r)
+/* Now and then: its time may be over; else shards that failed are tried again. */
+static void watches_sweep(struct router *r)
 {
     struct watches *ws = &r->watches;
-    if (!r->stopped && router_now(r) < ws->look_ms) {
-        return;
-    }
     struct link all;
     struct link *item;
     list_detach(&ws->waiting, &all);
     while ((item = list_pop(&all)) != NULL) {
+        struct watch *w = CONTAINER(item, struct watch, link);
         list_push(&ws->waiting, item);
-        watch_look_again(CONTAINER(item, struct watch, link));
+        if (r->stopped || w->call->abandoned || router_now(r) >= w->answer_ms) {
+            watch_settle(w, true);
+        } else if (list_empty(&w->line)) {
+            watch_look(w);
+        }
     }
     watch_ask_sweep(r, r->stopped);
     bool none = list_empty(&ws->waiting) && list_empty(&ws->parked);
     ws->look_ms = none ? UINT64_MAX : router_now(r) + LOOK_MS;
 }
 
+void watches_turn(struct router *r)
+{
+    struct watches *ws = &r->watches;
+    ws->credit = TURN_CREDIT;
+    while (ws->credit > 0 && !list_empty(&ws->in_line)) {
+        watch_look(CONTAINER(list_pop(&ws->in_line), struct watch, line));
+    }
+    if (r->stopped || router_now(r) >= ws->look_ms) {
+        watches_sweep(r);
+    }
+}
+
 uint64_t watches_deadline(const struct watches *ws)
 {
-    return ws->look_ms;
+    return list_empty(&ws->in_line) ? ws->look_ms : 0;
 }
 
 /* ---- beginning ---------------------------------------------------------------------------------------- */
@@ -565,6 +577,7 @@ static struct watch *watch_new(struct router_call *call, uint32_t parts)
     w->quota = w->quota < w->limit ? w->quota : w->limit;
     w->quota_bytes = w->limit_bytes / parts > 0 ? w->limit_bytes / parts : 1;
     w->part_count = parts;
+    w->first = call->router->watches.turn++ % parts;
     call->router->watches.parts += parts;
     return w;
 }
@@ -619,6 +632,8 @@ static void watch_begin(struct router_call *call, uint32_t shard, struct token *
     for (uint32_t i = 0; i < parts; i++) {
         watch_place_part(w, i, shard != 0 ? shard : i + 1);
     }
+    list_push(&ws->waiting, &w->link);
+    ws->look_ms = deadline_earlier(ws->look_ms, router_now(call->router) + LOOK_MS);
     watch_look(w);
 }
 

@@ -14,6 +14,9 @@
  * now on tells which, as for a read (reads.h). Whoever waited for the new log to get there would miss as many
  * events: DKV_COMPACTED.
  *
+ * A few bytes may ask for all rings to be read, and one put may wake thousands. So a loop turn has credit for
+ * about a millisecond of reading; a watch that finds none left stands in line, and goes on where it was.
+ *
  * What is asked of another node goes on when the watch is answered by a different shard: it is parked, and
  * the next watch that wants the same, and no less of it, takes it over, with its answer if that has come. So
  * a poll costs another node one request at most, and no shard waits behind a busier one. What is parked lives
@@ -31,6 +34,8 @@ struct router_call;
 /* All watches of a router. */
 struct watches {
     struct link waiting; /* for an event */
+    struct link in_line; /* of those, who waits for credit */
+    size_t credit;       /* of this turn, in bytes read or what takes as long */
     struct link parked;  /* asked of other nodes, for nobody */
     uint64_t parked_bytes;
     uint64_t parts;   /* shards waited for, over all watches, and what is parked */
@@ -44,7 +49,8 @@ void watches_fini(struct watches *ws); /* nothing waits any more */
 /* Carry out an OP_WATCH. */
 void watch_route(struct router_call *call);
 
-/* End of a loop turn: answer those whose time is over, all of them when the router is stopped. */
+/* End of a loop turn: new credit for those in line; answer those whose time is over, all of them when the
+ * router is stopped. */
 void watches_turn(struct router *r);
 uint64_t watches_deadline(const struct watches *ws);
 

@@ -148,8 +148,9 @@ static bool ask_suits(const struct watch_ask *ask, const struct watch_part *part
 /* Linear in what is parked: what watches of this node asked in the last seconds. */
 static struct watch_ask *ask_find_parked(const struct watch_part *part)
 {
-    struct link *parked = &part->watch->call->router->watches.parked;
-    for (struct link *item = parked->next; item != parked; item = item->next) {
+    struct watches *ws = &part->watch->call->router->watches;
+    for (struct link *item = ws->parked.next; item != &ws->parked; item = item->next) {
+        watches_spend(ws, WATCH_STEP_COST);
         struct watch_ask *ask = CONTAINER(item, struct watch_ask, link);
         if (ask_suits(ask, part)) {
             return ask;

@@ -40,6 +40,7 @@ struct watch_part {
 
 struct watch {
     struct link link;         /* among those that wait */
+    struct link line;         /* among those in line, if it is */
     struct router_call *call; /* the one to answer */
     struct token cursor;
     uint64_t answer_ms; /* when it is answered at the latest */
@@ -54,8 +55,18 @@ struct watch {
     uint32_t quota; /* of one shard */
     size_t quota_bytes;
     uint32_t part_count;
+    uint32_t first; /* the part that is looked at before the others */
     struct watch_part parts[];
 };
+
+/* That much of this turn's credit is used. */
+static inline void watches_spend(struct watches *ws, size_t cost)
+{
+    ws->credit -= cost < ws->credit ? cost : ws->credit;
+}
+
+/* What it costs to look at an event or a parked question that is not wanted. */
+#define WATCH_STEP_COST 32u
 
 /* Ask another node for the events of part behind its place, or for where it starts; or take over what is
  * parked, which may be an answer: then it is heard at once. */

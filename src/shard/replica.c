@@ -52,7 +52,6 @@ struct replica *replica_new(const struct replica_config *config, const struct gr
     list_init(&r->queue);
     list_init(&r->proposed);
     list_init(&r->late);
-    list_init(&r->watches);
     replica_init_reads(r);
     if (!replica_build(r, saved, now_ms)) {
         if (!image_is_empty(&config->image)) {
@@ -74,6 +73,7 @@ void replica_free(struct replica *r)
     replica_fail_writes(&r->proposed, DKV_UNKNOWN);
     replica_cancel_reads(r);
     replica_wake_watches(r, DKV_CANCELED);
+    mem_free(r->watchers.row);
     group_free(r->group);
     image_free(&r->image);
     buf_fini(&r->scratch);
@@ -252,7 +252,6 @@ static void replica_on_install(struct replica *r, uint64_t index, uint64_t term)
     struct image former = r->image;
     r->image = *r->installing;
     *r->installing = former;
-    r->watched = 0; /* its events were not seen one by one */
     r->unsaved = journal_put_mark(r->config.journal, r->config.group.id, &mark);
     r->installed = r->unsaved;
     group_saved_in(r->group, r->unsaved);

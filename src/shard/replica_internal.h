@@ -8,6 +8,15 @@
 #include "shard/age.h"
 #include "shard/replica.h"
 
+/* Who waits for an event. */
+struct watchers {
+    struct replica_watch **row; /* in the order of their keys; owned */
+    size_t n;
+    size_t room;
+    uint64_t came;   /* how many ever did */
+    uint64_t served; /* the events up to this index were held against them */
+};
+
 /* A node has a thousand of them, and each gets a heartbeat ten times a second: what that needs lies side by
  * side, or most of its time would be spent waiting for memory. */
 struct replica {
@@ -46,8 +55,7 @@ struct replica {
     uint64_t told;        /* the leader's log time, as it said last; 0: never */
     uint64_t told_ms;     /* and when that was here */
 
-    struct link watches; /* who waits for an event */
-    uint64_t watched;    /* applied when they were last looked at */
+    struct watchers watchers;
 
     struct replica_write expire; /* of what is due, by the leader alone */
     uint64_t expire_not_before;  /* the next one */

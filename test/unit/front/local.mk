@@ -38,6 +38,9 @@ test_front_SOURCES = \
 	test/unit/front/test_sessions.c \
 	test/unit/front/test_snapshots.c \
 	test/unit/front/test_watch.c \
+	test/unit/front/test_watch_load.c \
+	test/unit/front/watcher.c \
+	test/unit/front/watcher.h \
 	test/unit/front/web.c \
 	test/unit/front/web.h \
 	$(simulated_nodes)

@@ -32,5 +32,6 @@ Suite *lives_suite(void);
 Suite *sessions_suite(void);
 Suite *snapshots_suite(void);
 Suite *watch_suite(void);
+Suite *watch_load_suite(void);
 
 #endif

@@ -120,6 +120,22 @@ START_TEST(a_client_that_does_not_read_is_asked_for_nothing_more)
 }
 END_TEST
 
+/* What becomes of a piece for which there is no room is for the seam to decide. */
+START_TEST(a_watch_has_one_status_however_short_room_is_later)
+{
+    struct web_asked a;
+    web_ask(w, h, "GET /v1/watch?key=k\n" HOST "\n", &a);
+    do_at_once("PUT /kv/k\n" HOST "\n1");
+    web_room_bytes = 0;
+    web_drain(h, &a);
+    pass_ms(w, 100);
+    web_room_bytes = SIZE_MAX;
+    ck_assert_uint_eq(a.status, 200);
+    ck_assert_str_eq(events(&a), "put k");
+    end(&a);
+}
+END_TEST
+
 START_TEST(a_silent_watch_shows_that_it_lives)
 {
     struct web_asked a;
@@ -204,6 +220,7 @@ Suite *http_watch_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_test(t, changes_come_as_events_and_go_on_from_the_id_of_any);
     tcase_add_test(t, a_client_that_does_not_read_is_asked_for_nothing_more);
+    tcase_add_test(t, a_watch_has_one_status_however_short_room_is_later);
     tcase_add_test(t, a_silent_watch_shows_that_it_lives);
     tcase_add_test(t, a_cursor_whose_changes_are_gone_is_told_so_and_goes_on);
     tcase_add_loop_test(t, a_watch_that_makes_no_sense_is_refused_before_it_begins, 0, 4);

@@ -1,129 +1,18 @@
 /* test_watch.c - watches through every kind of node: what is shown, in which order, from which place, and
  * that nothing is left out or comes twice whatever happens to nodes. */
-#include "base/limits.h"
-#include "base/mem.h"
 #include "front/router_internal.h"
-#include "proto/pack.h"
 #include "proto/token.h"
-#include "proto/watched.h"
 #include "shard/node_internal.h"
 #include "shard/replica_internal.h"
 #include "shard/snapshots.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
+#include "unit/front/watcher.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-enum { SEEN_MAX = 4096, KEYS = 24 };
-
-/* One who watches: his cursor, and all he has seen so far, as lines of text. */
-struct watcher {
-    struct world *world;
-    struct request q; /* without its cursor */
-    struct buf cursor;
-    struct router_call call;
-    bool asked;
-    dkv_err err;
-    uint64_t answered_ms;
-    char detail[128];       /* of the last answer */
-    struct buf seen;        /* "PUT key=value v1\n" ... */
-    uint32_t events;        /* of the last answer */
-    uint32_t n;             /* of all */
-    uint64_t last[64];      /* the highest place of each shard, as one number */
-    uint64_t version[KEYS]; /* of the keys k0, k1, ... */
-};
-
-static void watcher_see(void *ctx, const struct watched *e)
-{
-    struct watcher *w = ctx;
-    static const char *const names[] = {
-        [WATCHED_PUT] = "PUT", [WATCHED_DELETE] = "DELETE", [WATCHED_EXPIRE] = "EXPIRE"};
-    uint64_t place = e->id << 16 | (e->ordinal + 1);
-    ck_assert_uint_gt(place, w->last[e->shard]); /* in order, and none twice */
-    w->last[e->shard] = place;
-    buf_printf(&w->seen, "%s %.*s%s%.*s v%" PRIu64 "\n", names[e->kind], (int)e->key.len,
-               (const char *)e->key.data, e->value.len > 0 ? "=" : "", (int)e->value.len,
-               (const char *)e->value.data, e->version);
-    w->events++;
-    w->n++;
-}
-
-static void watcher_done(struct router_call *call, const struct reply *reply)
-{
-    struct watcher *w = CONTAINER(call, struct watcher, call);
-    w->asked = false;
-    w->err = reply->err;
-    w->answered_ms = w->world->now_ms;
-    w->events = 0;
-    snprintf(w->detail, sizeof w->detail, "%.*s", (int)reply->detail.len,
-             reply->detail.len == 0 ? "" : (const char *)reply->detail.data);
-    if (reply->err == DKV_OK || reply->err == DKV_COMPACTED) {
-        buf_reset(&w->cursor);
-        buf_put(&w->cursor, reply->token);
-        ck_assert_uint_gt(reply->token.len, 0);
-    }
-    if (reply->err == DKV_OK) {
-        struct pack_doc *doc = pack_doc_new();
-        ck_assert_int_eq(watched_each(doc, reply->value, watcher_see, w), DKV_OK);
-        pack_doc_free(doc);
-    }
-}
-
-static void watcher_begin(struct watcher *w, uint32_t node)
-{
-    ck_assert(!w->asked);
-    w->asked = true;
-    w->call = (struct router_call){.request = w->q, .cb = watcher_done};
-    w->call.request.op = OP_WATCH;
-    w->call.request.token = buf_slice(&w->cursor);
-    router_submit(w->world->hosts[node].router, &w->call);
-}
-
-static dkv_err watcher_wait(struct watcher *w)
-{
-    for (uint64_t end = w->world->now_ms + 60000; w->asked && w->world->now_ms < end;) {
-        world_step(w->world, w->world->now_ms + 1);
-    }
-    ck_assert(!w->asked);
-    return w->err;
-}
-
-static dkv_err watcher_poll(struct watcher *w, uint32_t node)
-{
-    watcher_begin(w, node);
-    return watcher_wait(w);
-}
-
-static void watcher_init(struct watcher *w, struct world *world, const char *key, bool by_prefix)
-{
-    *w = (struct watcher){.world = world};
-    w->q = (struct request){.key = slice_str(key), .by_prefix = by_prefix, .timeout_ms = 1000};
-}
-
-/* All he has seen, as text, and forget it. */
-static const char *watcher_said(struct watcher *w, char out[512])
-{
-    snprintf(out, 512, "%s", buf_text(&w->seen));
-    buf_reset(&w->seen);
-    return out;
-}
-
-static void watcher_fini(struct watcher *w)
-{
-    buf_fini(&w->cursor);
-    buf_fini(&w->seen);
-}
-
-static void do_put(struct world *w, uint32_t node, const char *key, const char *value)
-{
-    struct said s = {0};
-    struct request q = put(key, value);
-    ck_assert_str_eq(strncmp(say(w, node, &q, &s), "ok", 2) == 0 ? "ok" : s.text, "ok");
-    said_fini(&s);
-}
 
 static void do_delete(struct world *w, uint32_t node, const char *key)
 {
@@ -429,37 +318,6 @@ START_TEST(a_node_that_stops_answers_its_watchers)
 }
 END_TEST
 
-START_TEST(so_many_watches_wait_and_other_requests_are_served_all_the_same)
-{
-    enum { SHARDS = 2, FIT = WATCH_PARTS_MAX / SHARDS };
-    struct world *w = running(3, SHARDS);
-    struct watcher first;
-    struct watcher *all = mem_zalloc(FIT + 1, sizeof *all);
-    ck_assert_ptr_nonnull(all);
-    watcher_init(&first, w, "k", true);
-    ck_assert_int_eq(watcher_poll(&first, 1), DKV_OK);
-    for (size_t i = 0; i <= FIT; i++) {
-        watcher_init(&all[i], w, "k", true);
-        all[i].q.timeout_ms = 60000;
-        buf_put(&all[i].cursor, buf_slice(&first.cursor));
-        watcher_begin(&all[i], 1);
-    }
-    pass_ms(w, 100);
-    ck_assert(!all[FIT].asked);
-    ck_assert_int_eq(all[FIT].err, DKV_LIMIT);
-    do_put(w, 1, "k", "x");
-    pass_ms(w, 100);
-    for (size_t i = 0; i < FIT; i++) {
-        ck_assert_uint_eq(all[i].n, 1);
-        watcher_fini(&all[i]);
-    }
-    watcher_fini(&all[FIT]);
-    watcher_fini(&first);
-    mem_free(all);
-    world_free(w);
-}
-END_TEST
-
 START_TEST(a_busy_shard_keeps_no_other_from_being_heard)
 {
     struct world *w = running(5, 4);
@@ -586,8 +444,8 @@ struct writer {
     char value[16];
     size_t which;
     bool asked;
-    bool lost;              /* some outcome is unknown: then versions go on by more than one */
-    uint64_t version[KEYS]; /* acknowledged last */
+    bool lost;                      /* some outcome is unknown: then versions go on by more than one */
+    uint64_t version[WATCHER_KEYS]; /* acknowledged last */
     uint64_t acknowledged;
 };
 
@@ -616,7 +474,7 @@ static void writer_step(struct writer *m)
     if (m->asked) {
         return;
     }
-    m->which = rng_below(&m->rng, KEYS);
+    m->which = rng_below(&m->rng, WATCHER_KEYS);
     snprintf(m->key, sizeof m->key, "k%zu", m->which);
     m->asked = true;
     m->call = (struct router_call){.request = put(m->key, "x"), .cb = writer_done};
@@ -633,7 +491,7 @@ static void watcher_check_versions(struct watcher *w)
         unsigned which = 0;
         unsigned long long version = 0;
         ck_assert_int_eq(sscanf(at, "PUT k%u=x v%llu\n", &which, &version), 2);
-        ck_assert_uint_lt(which, KEYS);
+        ck_assert_uint_lt(which, WATCHER_KEYS);
         ck_assert_uint_eq(version, w->version[which] + 1); /* none left out, none twice */
         w->version[which] = version;
         at = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;
@@ -764,7 +622,7 @@ START_TEST(every_write_is_seen_once_and_in_order_while_nodes_and_links_come_and_
     ck_assert_uint_gt(received, 0);
     for (size_t i = 0; i < 3; i++) {
         (void)watcher_wait(&watchers[i]);
-        for (size_t k = 0; k < KEYS; k++) {
+        for (size_t k = 0; k < WATCHER_KEYS; k++) {
             ck_assert_uint_ge(watchers[i].version[k], m.version[k]);
             ck_assert_uint_eq(watchers[i].version[k], watchers[0].version[k]);
         }
@@ -789,7 +647,6 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_cursor_that_makes_no_sense_is_refused);
     tcase_add_test(t, a_watch_goes_on_without_a_leader_and_starts_only_with_one);
     tcase_add_test(t, a_node_that_stops_answers_its_watchers);
-    tcase_add_test(t, so_many_watches_wait_and_other_requests_are_served_all_the_same);
     tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
     tcase_add_test(t, a_watch_from_another_node_starts_again_when_its_read_was_refused);
     tcase_add_test(t, no_watch_gets_more_than_it_asked_for_of_what_another_one_left);

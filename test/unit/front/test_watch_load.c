@@ -1,0 +1,190 @@
+/* test_watch_load.c - watches that are many, far behind, or beside many writes that they do not want: each gets
+ * what is his, and nobody else has to wait for it. */
+#include "base/limits.h"
+#include "base/mem.h"
+#include "front/router_internal.h"
+#include "proto/token.h"
+#include "unit/front/ask.h"
+#include "unit/front/suites.h"
+#include "unit/front/watcher.h"
+
+/* So many like first, who has a cursor; all ask node 1, and have time. */
+static struct watcher *crowd_begin(const struct watcher *first, size_t n)
+{
+    struct watcher *all = mem_zalloc(n, sizeof *all);
+    ck_assert_ptr_nonnull(all);
+    for (size_t i = 0; i < n; i++) {
+        all[i] = (struct watcher){.world = first->world, .q = first->q};
+        all[i].q.timeout_ms = 60000;
+        buf_put(&all[i].cursor, buf_slice(&first->cursor));
+        watcher_begin(&all[i], 1);
+    }
+    return all;
+}
+
+static size_t crowd_answered(const struct watcher *all, size_t n)
+{
+    size_t answered = 0;
+    for (size_t i = 0; i < n; i++) {
+        answered += !all[i].asked;
+    }
+    return answered;
+}
+
+/* Each has seen one event. */
+static void crowd_end(struct watcher *all, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        ck_assert_int_eq(watcher_wait(&all[i]), DKV_OK);
+        ck_assert_uint_eq(all[i].n, 1);
+        watcher_fini(&all[i]);
+    }
+    mem_free(all);
+}
+
+START_TEST(so_many_watches_wait_and_other_requests_are_served_all_the_same)
+{
+    enum { SHARDS = 2, FIT = WATCH_PARTS_MAX / SHARDS };
+    struct world *w = running(3, SHARDS);
+    struct watcher first;
+    watcher_init(&first, w, "k", true);
+    ck_assert_int_eq(watcher_poll(&first, 1), DKV_OK);
+    struct watcher *all = crowd_begin(&first, FIT);
+    ck_assert_int_eq(watcher_poll(&first, 1), DKV_LIMIT);
+    pass_ms(w, 100);
+    do_put(w, 1, "k", "x");
+    pass_ms(w, 100);
+    ck_assert_uint_eq(crowd_answered(all, FIT), FIT);
+    crowd_end(all, FIT);
+    watcher_fini(&first);
+    world_free(w);
+}
+END_TEST
+
+/* More than the ring holds goes by while he waits. It ends with his time, or with an event for him. */
+START_TEST(a_watcher_of_a_quiet_key_misses_nothing_on_a_busy_shard)
+{
+    struct world *w = running_large(3, 1);
+    struct watcher one;
+    watcher_init(&one, w, "quiet", false);
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    one.q.timeout_ms = 50000;
+    watcher_begin(&one, 1);
+    put_noise(w, 1, 2 * EVENTS_BYTES_MAX / 100000, 100000);
+    ck_assert(one.asked);
+    if (_i == 0) {
+        ck_assert_int_eq(watcher_wait(&one), DKV_OK);
+        watcher_begin(&one, 1);
+    }
+    do_put(w, 1, "quiet", "x");
+    ck_assert_int_eq(watcher_wait(&one), DKV_OK);
+    ck_assert_str_eq(buf_text(&one.seen), "PUT quiet=x v1\n");
+    watcher_fini(&one);
+    world_free(w);
+}
+END_TEST
+
+/* The nth of all words over three letters, the shorter ones first. */
+static void word(size_t n, char out[8])
+{
+    size_t len = 0;
+    for (; n > 0; n = (n - 1) / 3) {
+        out[len++] = "\1a\xff"[(n - 1) % 3];
+    }
+    out[len] = '\0';
+}
+
+/* Each word of up to three letters is watched as a key and as a prefix; each of up to four is put. */
+START_TEST(an_event_wakes_all_who_want_it_and_nobody_else)
+{
+    enum { WATCHED = 1 + 3 + 9 + 27, PUT = WATCHED + 81, N = 2 * WATCHED };
+    static struct watcher all[N];
+    char keys[N][8];
+    struct world *w = running(1, 1);
+    for (size_t i = 1; i < N; i++) {
+        word(i / 2, keys[i]);
+        watcher_init(&all[i], w, keys[i], i % 2 == 1);
+        ck_assert_int_eq(watcher_poll(&all[i], 1), DKV_OK);
+        all[i].q.timeout_ms = 60000;
+    }
+    for (size_t n = 1; n < PUT; n++) {
+        char key[8];
+        word(n, key);
+        for (size_t i = 1; i < N; i++) {
+            if (!all[i].asked) {
+                watcher_begin(&all[i], 1);
+            }
+        }
+        pass_ms(w, 5);
+        do_put(w, 1, key, "x");
+        pass_ms(w, 5);
+        for (size_t i = 1; i < N; i++) {
+            bool wants = strncmp(key, keys[i], i % 2 == 1 ? strlen(keys[i]) : sizeof key) == 0;
+            ck_assert_msg(wants ? !all[i].asked && all[i].events == 1 : all[i].asked, "%zu by %zu", i, n);
+        }
+    }
+    world_free(w);
+    for (size_t i = 1; i < N; i++) {
+        watcher_fini(&all[i]);
+    }
+}
+END_TEST
+
+/* What they want is much, or stands behind much that they do not want. */
+START_TEST(a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest)
+{
+    enum { N = 100 };
+    static char large[100000];
+    struct world *w = running_large(1, 1);
+    struct watcher first;
+    watcher_init(&first, w, "wanted", false);
+    ck_assert_int_eq(watcher_poll(&first, 1), DKV_OK);
+    memset(large, 'x', sizeof large - 1);
+    put_noise(w, 1, _i == 0 ? 0 : 2000, 1);
+    do_put(w, 1, "wanted", _i == 0 ? large : "x");
+    struct watcher *all = crowd_begin(&first, N);
+    (void)router_turn(w->hosts[1].router);
+    ck_assert_uint_gt(crowd_answered(all, N), 0);
+    ck_assert_uint_lt(crowd_answered(all, N), N / 2);
+    pass_ms(w, 20); /* sooner than watches are looked at anyway */
+    ck_assert_uint_eq(crowd_answered(all, N), N);
+    crowd_end(all, N);
+    watcher_fini(&first);
+    world_free(w);
+}
+END_TEST
+
+/* Else they would be held, of all other shards, for as long as that one takes. */
+START_TEST(a_cursor_that_lacks_a_shard_gets_its_place_before_any_events)
+{
+    struct world *w = running(3, 2);
+    struct token part = {.cluster = TOKEN_CLUSTER(w->map->cluster)};
+    struct watcher one;
+    put_noise(w, 1, 20, 1);
+    token_add(&part, (struct token_place){.shard = 1, .index = 1});
+    watcher_init(&one, w, "", true);
+    token_encode(&part, &one.cursor);
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    ck_assert_uint_eq(one.events, 0);
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    ck_assert_uint_gt(one.last[1], 0);
+    ck_assert_uint_eq(one.last[2], 0);
+    token_fini(&part);
+    watcher_fini(&one);
+    world_free(w);
+}
+END_TEST
+
+Suite *watch_load_suite(void)
+{
+    Suite *s = suite_create("watch load");
+    TCase *t = tcase_create("watch load");
+    tcase_set_timeout(t, 120);
+    tcase_add_test(t, so_many_watches_wait_and_other_requests_are_served_all_the_same);
+    tcase_add_loop_test(t, a_watcher_of_a_quiet_key_misses_nothing_on_a_busy_shard, 0, 2);
+    tcase_add_test(t, an_event_wakes_all_who_want_it_and_nobody_else);
+    tcase_add_loop_test(t, a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest, 0, 2);
+    tcase_add_test(t, a_cursor_that_lacks_a_shard_gets_its_place_before_any_events);
+    suite_add_tcase(s, t);
+    return s;
+}
