@@ -37,6 +37,15 @@ struct peer *group_peer(struct group *g, uint64_t id)
     return &g->peers[i];
 }
 
+/* Does that rejection say that the follower lacks what it has acknowledged? Appends of an earlier leadership
+ * may trickle in for long after this one's heartbeats have overtaken them. They are rejected in this term,
+ * too, but without a word about the log (G16). */
+static bool flow_denies(const struct message *m, uint64_t match)
+{
+    uint64_t rejected = m->append_result.rejected;
+    return rejected == match || (rejected < match && m->append_result.last_index != 0);
+}
+
 void group_note_heard(struct group *g, const struct message *m)
 {
     struct peer *peer = group_peer(g, m->from);
@@ -47,8 +56,8 @@ void group_note_heard(struct group *g, const struct message *m)
         return;
     }
     peer->rejected = m->append_result.rejected != 0;
-    bool denied = peer->rejected && m->term == g->term && core_match(g->core, m->from, &match) &&
-                  m->append_result.rejected <= match;
+    bool denied =
+        peer->rejected && m->term == g->term && core_match(g->core, m->from, &match) && flow_denies(m, match);
     peer->denials = denied ? peer->denials + 1 : 0;
     peer->denies_ms = peer->denials > 1 ? peer->denies_ms : g->now;
     peer->forgot =

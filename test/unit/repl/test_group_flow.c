@@ -226,6 +226,28 @@ START_TEST(a_leader_knows_a_follower_that_lost_what_it_had_acknowledged)
 }
 END_TEST
 
+/* The leader was one before. What it sent then arrives now, over a link so slow that nothing else does. */
+START_TEST(a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothing)
+{
+    uint64_t leader;
+    uint64_t slow;
+    struct cluster *c = flow_cluster(&leader, &slow);
+    flow_work(c, leader, 10, 100);
+    cluster_run(c, 500);
+    struct group *g = c->nodes[leader].group;
+    struct message m = {
+        .kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = flow_status(c, leader).term};
+    c->nodes[slow].cut = true;
+    for (uint64_t index = 2; index < 100; index++) {
+        m.append_result.rejected = index; /* as guard_stale_term() answers */
+        group_receive(g, c->now, &m);
+        cluster_run(c, 100);
+        ck_assert(!group_has_forgotten(g, slow));
+    }
+    cluster_free(c);
+}
+END_TEST
+
 /* Entries under way when a snapshot was offered arrive before it, and are acknowledged. The leader's log
  * reaches back to them, so it asks for them again while the follower has nothing but a snapshot on its way
  * to the disk. */
@@ -304,6 +326,7 @@ Suite *group_flow_suite(void)
     tcase_add_test(t, what_is_lost_without_a_word_is_found_missing_and_sent_again);
     tcase_add_test(t, a_held_peer_says_so_when_what_it_was_sent_is_missing);
     tcase_add_test(t, a_leader_knows_a_follower_that_lost_what_it_had_acknowledged);
+    tcase_add_test(t, a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothing);
     tcase_add_test(t, a_follower_whose_disk_is_slow_to_install_a_snapshot_has_forgotten_nothing);
     tcase_add_test(t, an_entry_leaves_at_once_however_long_it_was_quiet_while_a_member_is_away);
     tcase_add_test(t, a_peer_that_takes_no_entries_is_not_flooded_with_them);
