@@ -116,16 +116,18 @@ static void leaders_decide(struct router_call *call, uint32_t node)
     node_replace_member(call->router->config.node, &call->replacing, call->deadline_ms);
 }
 
-/* The shards of which this node has no replica: their leaders are asked who votes there. */
+/* The shards in which this node has no vote: their leaders are asked who votes there. */
 struct survey_of {
     struct router_call call; /* STATUS */
     struct router_call *whole;
     uint32_t node; /* to be given up */
 };
 
+/* A replica that is still being filled may not know of any voters. */
 static bool leaders_knows(struct node *n, const struct map_shard *shard, uint32_t node)
 {
-    return map_replica_on(shard, node) == NULL || node_replica(n, shard->id) != NULL;
+    struct replica *r = node_replica(n, shard->id);
+    return map_replica_on(shard, node) == NULL || (r != NULL && replica_votes(r));
 }
 
 /* Of the voters that its leader names, is a majority up without that node? Without a leader there is none. */
@@ -179,7 +181,7 @@ static void leaders_on_surveyed(struct router_call *call, const struct reply *re
     }
 }
 
-/* False: this node has a replica of all that the other one has. */
+/* False: this node votes in all shards that the other one has. */
 static bool leaders_survey(struct router_call *call, uint32_t node)
 {
     struct node *n = call->router->config.node;

@@ -47,19 +47,10 @@ bool node_hosts(const struct node *n, uint32_t node, uint32_t group, uint64_t re
     return r != NULL && r->node == node;
 }
 
-bool node_votes(struct replica *r)
-{
-    struct members members;
-    uint64_t index = 0;
-    (void)group_members(replica_group(r), &members, &index); /* a change may be on its way */
-    const struct member *self = members_find(&members, replica_self(r));
-    return self != NULL && self->role == MEMBER_VOTER;
-}
-
 void node_count_move(struct node *n, uint32_t shard, size_t bytes)
 {
     struct seat *seat = node_seat(n, shard);
-    seat->moves_in = seat->moves_in && !node_votes(seat->replica);
+    seat->moves_in = seat->moves_in && !replica_votes(seat->replica);
     n->moved_bytes += seat->moves_in ? bytes : 0;
 }
 

@@ -127,7 +127,6 @@ struct node {
 
 struct seat *node_seat(const struct node *n, uint32_t shard);       /* NULL: none */
 void node_count_move(struct node *n, uint32_t shard, size_t bytes); /* that came for its replica */
-bool node_votes(struct replica *r);                                 /* that replica, in its shard */
 uint64_t node_now(const struct node *n);
 bool node_hosts(const struct node *n, uint32_t node, uint32_t group, uint64_t replica); /* by the map */
 void node_fatal(struct node *n, enum fatal code, struct buf *why); /* the process is to end; frees why */

@@ -278,7 +278,8 @@ void node_map_turn(struct node *n, uint64_t now_ms)
 /* ---- replace ------------------------------------------------------------------------------------------ */
 
 /* Of the voters that the shard's log names, is a majority up without that node? A replica that is still being
- * filled does not count yet, though its node is up. Known of shards with a replica here. */
+ * filled does not count yet, though its node is up. Of other shards than those that vote here the caller has
+ * asked their leaders. */
 static bool replace_leaves_quorum(struct node *n, const struct map_shard *shard, uint32_t node)
 {
     uint64_t ids[REPLICAS_MAX];

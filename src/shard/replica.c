@@ -462,6 +462,15 @@ struct state *replica_state(struct replica *r)
     return r->image.state;
 }
 
+bool replica_votes(const struct replica *r)
+{
+    struct members members;
+    uint64_t index = 0;
+    (void)group_members(r->group, &members, &index); /* a change may be on its way */
+    const struct member *self = members_find(&members, replica_self(r));
+    return self != NULL && self->role == MEMBER_VOTER;
+}
+
 uint64_t replica_memory(const struct replica *r)
 {
     return group_log_bytes(r->group) + r->memory;

@@ -207,6 +207,7 @@ struct round_answer replica_confirms(const struct replica *r, uint64_t now_ms,
 /* What it is and what it is made of. */
 uint32_t replica_shard(const struct replica *r);
 uint64_t replica_self(const struct replica *r);
+bool replica_votes(const struct replica *r); /* by its own log; one that is being filled does not */
 const struct group_status *replica_status(const struct replica *r); /* as of the last event */
 struct group *replica_group(struct replica *r);
 struct state *replica_state(struct replica *r);   /* NULL for the meta group */
