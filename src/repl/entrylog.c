@@ -207,6 +207,8 @@ void entrylog_forget(struct entrylog *log, uint64_t base)
     for (uint64_t i = entrylog_whole_from(log); i <= base; i++) {
         log->bytes -= entrylog_size(entrylog_at(log, i), 1);
     }
+    uint64_t left = log->stripped > base ? log->stripped - base : 0;
+    log->shed = left == 0 ? 0 : log->shed / (log->stripped - log->base) * left; /* as if all were alike */
     size_t drop = base / CHUNK_ENTRIES - log->base / CHUNK_ENTRIES;
     for (size_t i = 0; i < drop; i++) {
         entrylog_free_chunk(log->chunks[i]);
@@ -267,6 +269,7 @@ void entrylog_strip(struct entrylog *log, uint64_t to)
             return;
         }
         log->bytes -= bytes;
+        log->shed += bytes;
         log->stripped = i;
         if (i == to || i % CHUNK_ENTRIES == 0) {
             entrylog_free_before(chunk, entrylog_slot(i) + 1);
@@ -284,6 +287,7 @@ void entrylog_restart(struct entrylog *log, uint64_t base)
     log->base = base;
     log->last = base;
     log->bytes = 0;
+    log->shed = 0;
 }
 
 const struct entry *entrylog_at(const struct entrylog *log, uint64_t index)

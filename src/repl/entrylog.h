@@ -12,7 +12,7 @@
 
 struct entrylog_chunk;
 
-/* All zero is a valid empty log that begins at 1. All but base, stripped, last and bytes is private. */
+/* All zero is a valid empty log that begins at 1. All but the numbers is private. */
 struct entrylog {
     struct entrylog_chunk **chunks; /* the first is the one that holds, or will hold, base + 1 */
     size_t chunks_n;
@@ -21,6 +21,7 @@ struct entrylog {
     uint64_t stripped; /* up to here only configurations have their data; it may be below base */
     uint64_t last;     /* index of the last entry; base: empty */
     uint64_t bytes;    /* about what all of it takes that is not stripped */
+    uint64_t shed;     /* about what the rest took */
 };
 
 /* Free all entries; the log is empty again. */

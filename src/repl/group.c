@@ -481,6 +481,11 @@ uint64_t group_log_bytes(const struct group *g)
     return g->log.bytes;
 }
 
+uint64_t group_log_shed(const struct group *g)
+{
+    return g->log.shed;
+}
+
 uint64_t group_term_at(const struct group *g, uint64_t index)
 {
     const struct core_snapshot *s = core_latest_snapshot(g->core);

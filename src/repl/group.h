@@ -226,8 +226,9 @@ void group_status(const struct group *g, struct group_status *out);
 /* The same once group_next() has returned false, without working it out again; good until the next event. */
 const struct group_status *group_settled(const struct group *g);
 
-/* About how much memory the log takes. */
+/* About how much memory the log takes, and how much more it would if nothing were stripped. */
 uint64_t group_log_bytes(const struct group *g);
+uint64_t group_log_shed(const struct group *g);
 
 /* Data of the entries that are not committed. */
 uint64_t group_tail_bytes(const struct group *g);

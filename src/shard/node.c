@@ -274,6 +274,9 @@ static void node_turn_replica(struct node *n, struct seat *seat, uint64_t now_ms
     n->memory -= seat->memory;
     seat->memory = replica_memory(r);
     n->memory += seat->memory;
+    n->shed -= seat->shed;
+    seat->shed = group_log_shed(replica_group(r));
+    n->shed += seat->shed;
 }
 
 static void node_turn_replicas(struct node *n, uint64_t now_ms)

@@ -533,24 +533,45 @@ static uint64_t snapshots_log_bytes(const struct snapshots *s, const struct seat
     return bytes > kept ? bytes - kept : 0;
 }
 
-/* The journal compresses what lies in memory as it is: entries that compress well would fill the memory long
- * before they fill what the journal may hold. */
+/* The same after a start, which reads all of it whole, also what is stripped now. */
+static uint64_t snapshots_replay_bytes(const struct snapshots *s, const struct seat *seat)
+{
+    uint64_t shed = seat->replica == NULL ? 0 : group_log_shed(replica_group(seat->replica));
+    return snapshots_log_bytes(s, seat) + shed;
+}
+
+/* Would a start take more memory than there is, much of it for what is stripped? It has one log
+ * twice, at worst that of this seat. */
+static bool snapshots_start_is_short(const struct snapshots *s, const struct seat *seat)
+{
+    const struct node *n = s->node;
+    uint64_t bytes = snapshots_replay_bytes(s, seat);
+    return n->memory + n->shed + bytes >= n->memory_max && n->shed > n->memory / SNAPSHOT_LOG_SHARE;
+}
+
+/* The journal compresses what lies in memory as it is: entries that compress well would fill the memory, now
+ * or at the next start, long before they fill what the journal may hold. */
 static void snapshots_take_longest(struct snapshots *s, uint64_t now_ms)
 {
     const struct node *n = s->node;
     uint64_t most = SNAPSHOT_LOG_FACTOR * s->hold_bytes;
     const struct seat *longest = NULL;
+    uint64_t length = 0;
     uint64_t sum = 0;
-    if (n->memory < most) {
+    if (n->memory < most && n->shed == 0) {
         return; /* logs and states together: no need to look at each */
     }
     for (uint32_t i = 0; i < n->seat_count; i++) {
-        uint64_t bytes = snapshots_log_bytes(s, &n->seats[i]);
-        longest = longest == NULL || bytes > snapshots_log_bytes(s, longest) ? &n->seats[i] : longest;
+        uint64_t bytes = snapshots_replay_bytes(s, &n->seats[i]);
+        longest = bytes > length ? &n->seats[i] : longest;
+        length = bytes > length ? bytes : length;
         sum += bytes;
     }
-    if (longest != NULL && sum >= most && sum >= SNAPSHOT_LOG_FACTOR * snapshots_hold(s) &&
-        (sum >= 2 * most || !serve_has(s, longest->shard, now_ms))) {
+    if (longest == NULL || (sum < 2 * most && serve_has(s, longest->shard, now_ms))) {
+        return;
+    }
+    if ((sum >= most && sum >= SNAPSHOT_LOG_FACTOR * snapshots_hold(s)) ||
+        snapshots_start_is_short(s, longest)) {
         (void)snapshots_try(s, longest->shard, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms);
     }
 }

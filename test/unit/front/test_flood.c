@@ -229,6 +229,32 @@ START_TEST(large_entries_that_nobody_lacks_leave_the_memory_before_a_snapshot)
 }
 END_TEST
 
+/* They compress, so the journal stays short; and they are stripped, so the memory stays small. A start reads
+ * them whole: the log may be twice what the journal may hold, and has to fit the memory twice. */
+START_TEST(entries_that_take_no_room_now_do_not_pile_up_for_the_next_start)
+{
+    static const struct {
+        uint64_t hold;
+        uint64_t memory;
+        uint64_t log;
+    } cases[] = {{32 << 20, UINT64_MAX, 64 << 20}, {UINT32_MAX, 128 << 20, 64 << 20}};
+    static char value[LARGE_BYTES];
+    memset(value, 'x', sizeof value - 1);
+    begin_large(1, cases[_i].hold);
+    struct node *n = world->hosts[1].node;
+    node_limit_memory(n, cases[_i].memory);
+    const struct group_status *status = replica_status(node_replica(n, 1));
+    const struct request q = put("k", value);
+    while (status->last * LARGE_BYTES < 3 * cases[_i].log) {
+        struct asked a;
+        ask(world, 1, &q, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+        ck_assert_uint_lt((status->last - status->snapshot) * LARGE_BYTES, cases[_i].log / 4 * 5);
+    }
+    ck_assert_uint_le(snapshots_stats(n->snapshots)->taken, 3);
+}
+END_TEST
+
 START_TEST(snapshots_of_several_shards_write_about_as_much_as_the_log)
 {
     const uint64_t stored = 16 << 20;
@@ -260,6 +286,7 @@ Suite *flood_suite(void)
     tcase_add_test(t, many_shards_keep_no_more_log_behind_their_snapshots_than_a_few);
     tcase_add_test(t, a_busy_shard_among_many_keeps_as_much_as_one_of_a_few);
     tcase_add_test(t, large_entries_that_nobody_lacks_leave_the_memory_before_a_snapshot);
+    tcase_add_loop_test(t, entries_that_take_no_room_now_do_not_pile_up_for_the_next_start, 0, 2);
     tcase_add_test(t, snapshots_of_several_shards_write_about_as_much_as_the_log);
     suite_add_tcase(s, t);
     return s;
