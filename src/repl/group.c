@@ -348,15 +348,26 @@ dkv_err group_change(struct group *g, uint64_t now_ms, const struct members *mem
     return core_change(g->core, g->now, members);
 }
 
+static struct group_snapshot group_snapshot_of(const struct core_snapshot *s)
+{
+    return (struct group_snapshot){
+        .index = s->index, .term = s->term, .conf_index = s->conf_index, .members = s->members};
+}
+
 bool group_may_snapshot(const struct group *g, struct group_snapshot *out)
 {
     struct core_snapshot s;
     if (!core_may_snapshot(g->core, g->applied, &s)) {
         return false;
     }
-    *out = (struct group_snapshot){
-        .index = s.index, .term = s.term, .conf_index = s.conf_index, .members = s.members};
+    *out = group_snapshot_of(&s);
     return true;
+}
+
+bool group_is_at_snapshot(const struct group *g, struct group_snapshot *out)
+{
+    *out = group_snapshot_of(core_latest_snapshot(g->core));
+    return out->index != 0 && out->index == g->applied;
 }
 
 void group_snapshot_taken(struct group *g, uint64_t now_ms, const struct group_snapshot *s, uint64_t trailing)
@@ -369,6 +380,8 @@ void group_snapshot_taken(struct group *g, uint64_t now_ms, const struct group_s
     if (core_snapshot_taken(g->core, g->now, &taken, trailing)) {
         group_keep_file(g, s->file);
         g->needs_newer = false;
+    } else if (s->index == core_latest_snapshot(g->core)->index) {
+        group_keep_file(g, s->file);
     }
 }
 

@@ -182,9 +182,13 @@ dkv_err group_change(struct group *g, uint64_t now_ms, const struct members *mem
  * them in the journal. */
 bool group_may_snapshot(const struct group *g, struct group_snapshot *out);
 
+/* Is the state as applied now that of the last snapshot? Then what its head says, to write it once more. */
+bool group_is_at_snapshot(const struct group *g, struct group_snapshot *out);
+
 /* That snapshot and its mark are durable, and group_durable() has heard of it: forget the entries it stands
  * for, but the last trailing ones, for followers that are a little behind; group_status() says where the log
- * begins then. file is at most MESSAGE_FILE_MAX bytes. Ignored if a newer one was installed meanwhile. */
+ * begins then. file is at most MESSAGE_FILE_MAX bytes. Ignored if a newer one was installed meanwhile. Of
+ * one that was written once more only file counts. */
 void group_snapshot_taken(struct group *g, uint64_t now_ms, const struct group_snapshot *s,
                           uint64_t trailing);
 

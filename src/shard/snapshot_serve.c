@@ -5,7 +5,8 @@
  * and one is answered at a time: a node that asks twice gets one answer.
  *
  * What can go wrong: there is no such file (any more), or it cannot be read: the answer says so, and the node
- * waits for the next offer. A file that is fetched a second time was perhaps damaged: a new one is taken.
+ * waits for the next offer. A file that cannot be read, or that a node fetches a second time, is perhaps
+ * damaged: a new one is taken.
  *
  * Clients, who make a backup, share one place for each file, which is free again behind the last piece; one
  * that finds it busy asks again soon. They never take so many places that followers have to wait. */
@@ -23,6 +24,19 @@ static bool serving_is(const struct serving *v, uint32_t to, const struct snapsh
 {
     return v->to == to && v->question.id.group == f->id.group && v->question.id.index == f->id.index &&
            v->question.id.term == f->id.term && v->question.hash == f->hash;
+}
+
+static uint64_t serving_bit(const struct serving *v)
+{
+    return UINT64_C(1) << (v->to % 64);
+}
+
+static void serve_suspect(struct snapshots *s, struct snapshot_marked *m)
+{
+    m->suspect = true;
+    if (!take_has(s, m->id.group)) {
+        snapshots_ask(s, m->id.group);
+    }
 }
 
 /* ---- answers ------------------------------------------------------------------------------------------ */
@@ -85,6 +99,9 @@ static void serving_read_work(struct job *job)
     size_t got = 0;
     char name[SNAPFILE_NAME_BYTES];
     v->err = DKV_OK;
+    if (v->anew) {
+        serving_close_work(job);
+    }
     if (v->file == NULL) {
         struct disk *disk = v->job.owner->disk;
         snapfile_name(&v->question.id, name);
@@ -111,10 +128,14 @@ static void serving_on_read(struct snapshot_job *j)
     }
     struct snapshot_piece p = {
         .group = v->question.id.group, .index = v->question.id.index, .offset = v->question.offset};
+    struct snapshot_marked *m = snapshots_marked(s, &v->question.id);
     bool fits = v->question.offset + v->data.len <= v->bytes;
     if (v->err != DKV_OK || v->data.len == 0 || !fits) {
         log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", v->question.id.group,
                  (unsigned long long)v->question.id.index, err_text(v->err));
+        if (m != NULL) {
+            serve_suspect(s, m);
+        }
         serving_answer(s, v, &p);
         serving_close(s, v);
         return;
@@ -122,7 +143,10 @@ static void serving_on_read(struct snapshot_job *j)
     p.bytes = v->bytes;
     p.found = true;
     p.data = buf_slice(&v->data);
-    v->whole = v->whole || p.offset + p.data.len == p.bytes;
+    v->whole = p.offset + p.data.len == p.bytes;
+    if (v->whole && m != NULL) {
+        m->given |= serving_bit(v);
+    }
     serving_answer(s, v, &p);
     if (v->whole && v->to == s->node->config.self) {
         serving_close(s, v);
@@ -181,9 +205,8 @@ static struct serving *serve_take_place(struct snapshots *s, uint32_t to, const 
  */
 static struct serving *serve_open(struct snapshots *s, uint32_t to, const struct snapshot_fetch *f)
 {
-    const struct snapshot_marked *m = f->id.group < s->groups ? &s->marked[f->id.group] : NULL;
-    if (m == NULL || m->id.index != f->id.index || m->id.term != f->id.term || m->words.hash != f->hash ||
-        f->id.index == 0) {
+    const struct snapshot_marked *m = snapshots_marked(s, &f->id);
+    if (m == NULL || m->words.hash != f->hash || f->id.index == 0) {
         serve_refuse(s, to, f);
         return NULL;
     }
@@ -192,6 +215,7 @@ static struct serving *serve_open(struct snapshots *s, uint32_t to, const struct
 
 static void serving_read(struct snapshots *s, struct serving *v, uint64_t now_ms)
 {
+    v->anew = v->question.offset == 0 && snapshots_marked(s, &v->question.id) != NULL;
     v->asked_ms = now_ms;
     v->busy = true;
     snapshots_submit(s, &v->job, serving_read_work, serving_on_read);
@@ -215,11 +239,12 @@ void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch
     if (v->busy) {
         return;
     }
-    if (v->whole && f->offset == 0) {
+    struct snapshot_marked *m = snapshots_marked(s, &f->id);
+    if (m != NULL && (m->given & serving_bit(v)) != 0 && f->offset == 0) {
         log_warn("event=snapshot_fetched_again shard=%u index=%llu by=%u", f->id.group,
                  (unsigned long long)f->id.index, from);
-        v->whole = false;
-        snapshots_ask(s, f->id.group);
+        m->given &= ~serving_bit(v);
+        serve_suspect(s, m);
     }
     v->question = *f;
     serving_read(s, v, now_ms);

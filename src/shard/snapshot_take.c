@@ -13,6 +13,9 @@
  * are under way: as many small ones are written together as one job of a large one would hold, while those
  * before them are ending.
  *
+ * A file that may be damaged, of a group that has applied nothing since, is written once more under its name.
+ * Its mark stands, so 3 puts none; and no entry is needed, for which a follower that waits might be.
+ *
  * What can go wrong: (2) a write or sync fails or there is no space: whatever was written is removed and
  * never trusted, not even published (a rename may stand though its sync failed), and another attempt follows
  * after a pause; (2) the replica goes or takes over a newer snapshot: the same, without the pause; (3, 4) the
@@ -104,7 +107,7 @@ static void take_undo_work(struct job *job)
     snapfile_abandon(&t->file);
     /* Published or not: a rename may stand though its sync failed. Most often there is nothing to remove;
      * what cannot be removed is, at the next start, because no mark names it. */
-    t->err = snapfile_remove(t->job.owner->disk, &t->id);
+    t->err = t->again ? DKV_OK : snapfile_remove(t->job.owner->disk, &t->id);
 }
 
 static void take_on_undone(struct snapshot_job *j)
@@ -158,13 +161,19 @@ static void take_write_work(struct job *job)
     }
 }
 
+static void take_on_marked(struct snapshots *s, struct take *t, uint64_t now_ms);
+
 static void take_on_published(struct snapshots *s, struct take *t)
 {
     struct journal_mark mark = {.index = t->id.index, .term = t->id.term};
-    t->batch = journal_put_mark(s->node->journal, t->id.group, &mark);
     buf_fini(&t->block);
     take_end_view(t);
     take_move(t, TAKE_MARKING);
+    if (t->again) {
+        take_on_marked(s, t, node_now(s->node));
+    } else {
+        t->batch = journal_put_mark(s->node->journal, t->id.group, &mark);
+    }
 }
 
 static void take_on_written(struct snapshot_job *j);
@@ -280,7 +289,9 @@ bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t 
     ensure(take_has_room(s));
     ensure(!take_has(s, replica_shard(r)));
     const struct meta *meta = replica_meta(r);
-    if (!group_may_snapshot(replica_group(r), &about) || (meta != NULL && !meta_is_written(meta))) {
+    bool again = s->marked[replica_shard(r)].suspect && group_is_at_snapshot(replica_group(r), &about);
+    if (!(again || group_may_snapshot(replica_group(r), &about)) ||
+        (meta != NULL && !meta_is_written(meta))) {
         return false;
     }
     ensure(about.index == image_index(replica_image(r)));
@@ -293,6 +304,7 @@ bool take_begin(struct snapshots *s, struct replica *r, uint32_t pace, uint64_t 
         .replica = r,
         .id = {.group = replica_shard(r), .index = about.index, .term = about.term},
         .about = about,
+        .again = again,
         .state_bytes = image_memory(replica_image(r)),
         .began_ms = now_ms,
         .pace = pace,

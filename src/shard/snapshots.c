@@ -132,6 +132,10 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
     const struct snapfile_id *id = &file->id;
     const struct node_tap *tap = s->node->config.tap;
     struct snapshot_marked *m = &s->marked[id->group];
+    if (m->suspect && id->index == m->id.index) {
+        *m = *file; /* it was written once more */
+        return;
+    }
     ensure(id->index > m->id.index);
     if (m->id.index != 0) {
         snapshots_bury_both(s, &(struct image){0}, &m->id);
@@ -253,10 +257,10 @@ dkv_err snapshots_load(struct snapshots *s, struct buf *why)
     return DKV_OK;
 }
 
-static bool snapshots_is_marked(const struct snapshots *s, const struct snapfile_id *id)
+struct snapshot_marked *snapshots_marked(const struct snapshots *s, const struct snapfile_id *id)
 {
-    const struct snapfile_id *m = id->group < s->groups ? &s->marked[id->group].id : NULL;
-    return m != NULL && m->index == id->index && m->term == id->term;
+    struct snapshot_marked *m = id->group < s->groups ? &s->marked[id->group] : NULL;
+    return m != NULL && m->id.index == id->index && m->id.term == id->term ? m : NULL;
 }
 
 void snapshots_tidy(struct snapshots *s)
@@ -269,7 +273,7 @@ void snapshots_tidy(struct snapshots *s)
         return;
     }
     for (size_t i = 0; i < n; i++) {
-        if (!snapshots_is_marked(s, &files[i])) {
+        if (snapshots_marked(s, &files[i]) == NULL) {
             err = snapfile_remove(s->disk, &files[i]);
             log_info("event=snapshot_removed shard=%u index=%llu err=\"%s\"", files[i].group,
                      (unsigned long long)files[i].index, err_text(err));

@@ -22,6 +22,9 @@ struct snapshot_marked {
     struct snapfile_id id;
     struct snapshot_words words;
     uint64_t memory; /* image_memory() when it was taken, loaded or installed */
+    uint64_t given;  /* a bit for each node, by its number modulo 64, that was sent its last piece */
+    bool
+        suspect; /* it could not be read, or was asked for again: to be written anew, if nothing else is new */
 };
 
 /* ---- taking (snapshot_take.c) ------------------------------------------------------------------------- */
@@ -42,6 +45,7 @@ struct take {
     struct replica *replica; /* NULL: forgotten, or not wanted any more; then nothing comes of it */
     struct snapfile_id id;
     struct group_snapshot about;
+    bool again;           /* the marked file is written once more, in its place */
     uint64_t state_bytes; /* what the state took in memory; the file is about as large, or smaller */
     struct snapshot_writer *writer;
     struct snapfile file;
@@ -142,10 +146,11 @@ struct serving {
     struct snapshot_fetch question;
     uint64_t bytes; /* of the file */
     struct disk_file *file;
+    bool anew;       /* for the job: open it again, as it may have been written once more */
     struct buf data; /* out of the job */
     dkv_err err;     /* out of the job */
     bool busy;       /* a job reads or closes */
-    bool whole;      /* its last piece was sent once */
+    bool whole;      /* what was sent last was its last piece */
     uint64_t asked_ms;
 };
 
@@ -199,6 +204,9 @@ void snapshots_bury(struct snapshots *s, struct image *image);
 /* The mark of that file, of what r applied, is durable: it is the group's one now, the one before goes, and
  * the journal lets go of the log that it stands for. */
 void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapshot_marked *file);
+
+/* NULL: that file is not its group's one. */
+struct snapshot_marked *snapshots_marked(const struct snapshots *s, const struct snapfile_id *id);
 
 /* How much of each group's log is kept in memory behind a snapshot, at most. */
 uint64_t snapshots_trailing_bytes(const struct snapshots *s);

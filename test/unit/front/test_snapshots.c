@@ -499,24 +499,36 @@ START_TEST(a_receiver_whose_disk_fails_tries_again)
 }
 END_TEST
 
+/* Flipped, cut short or gone. Nothing is written meanwhile, or there is something new to take; the third node
+ * is up, or nothing can be written without the one that waits. */
 START_TEST(a_damaged_file_is_refused_and_a_new_one_is_taken)
 {
     char name[SNAPFILE_NAME_BYTES];
     uint32_t away = behind(19);
+    uint32_t from = leader();
+    struct memdisk *files = world->hosts[from].files;
     log_set_level(LOG_ERROR);
-    ck_assert_uint_eq(files_at(leader(), name), 1);
-    memdisk_flip(world->hosts[leader()].files, name, 8 * 200000);
-    restart(away);
-    for (uint64_t end = world->now_ms + 20000; stats_at(away)->bad == 0;) {
-        must(world->now_ms < end);
-        world_step(world, world->now_ms + 5);
+    ck_assert_uint_eq(files_at(from, name), 1);
+    if (_i % 3 == 0) {
+        memdisk_flip(files, name, 8 * 200000);
+    } else if (_i % 3 == 1) {
+        memdisk_truncate(files, name, 200000);
+    } else {
+        memdisk_drop(files, name);
     }
-    ck_assert_uint_eq(stats_at(away)->installed, 0);
-    ck_assert(!holds(away, MANY));
-    fill(MANY); /* there is something new to take */
+    if (_i / 3 == 1) {
+        fill(MANY);
+    } else if (_i / 3 == 2) {
+        world_kill(world, 6 - away - from, true);
+    }
+    restart(away);
     await_content(away, MANY);
     pass(100);
+    ck_assert_uint_eq(stats_at(away)->bad > 0, _i % 3 == 0);
     ck_assert_uint_eq(stats_at(away)->installed, 1);
+    world_kill(world, from, true);
+    restart(from); /* from the new file */
+    await_content(from, MANY);
     world_free(world);
 }
 END_TEST
@@ -650,7 +662,7 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, a_follower_far_behind_gets_it_piece_by_piece_over_a_link_that_breaks_at_each);
     tcase_add_test(t, a_receiver_may_crash_at_any_step);
     tcase_add_test(t, a_receiver_whose_disk_fails_tries_again);
-    tcase_add_test(t, a_damaged_file_is_refused_and_a_new_one_is_taken);
+    tcase_add_loop_test(t, a_damaged_file_is_refused_and_a_new_one_is_taken, 0, 9);
     tcase_add_test(t, a_file_that_is_replaced_meanwhile_is_fetched_to_its_end);
     tcase_add_loop_test(t, a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own, 0, 4);
     tcase_add_test(t, a_read_that_waits_for_what_the_snapshot_holds_is_served_by_it);
