@@ -72,7 +72,8 @@ static dkv_err rules_index(struct rules *r)
     r->writes = rules_select(r, BIT(FACT_WRITE), &n);
     r->begin = mem_zalloc((size_t)keys + 1, sizeof *r->begin);
     r->may_go = mem_zalloc((size_t)keys + 1, sizeof *r->may_go);
-    if (r->writes == NULL || r->begin == NULL || r->may_go == NULL) {
+    r->soonest = mem_zalloc((size_t)n + 1, sizeof *r->soonest);
+    if (r->writes == NULL || r->soonest == NULL || r->begin == NULL || r->may_go == NULL) {
         return DKV_NO_MEMORY;
     }
     for (uint32_t i = 0; i < n; i++) {
@@ -86,6 +87,11 @@ static dkv_err rules_index(struct rules *r)
     }
     for (uint32_t k = 0; k < keys; k++) {
         r->begin[k + 1] += r->begin[k];
+    }
+    for (uint32_t i = r->write_count; i-- > 0;) {
+        const struct fact *f = facts_get(r->facts, r->writes[i]);
+        bool is_last = i + 1 == r->begin[f->key + 1];
+        r->soonest[i] = is_last || f->ret < r->soonest[i + 1] ? f->ret : r->soonest[i + 1];
     }
     for (uint32_t i = 0; i < facts_count(r->facts); i++) {
         const struct fact *f = facts_get(r->facts, i);
@@ -119,6 +125,21 @@ const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_
     return low == 0 ? NULL : facts_get(r->facts, writes[low - 1]);
 }
 
+const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64_t moment)
+{
+    uint32_t low = r->begin[key];
+    uint32_t high = r->begin[key + 1]; /* the first one from which on all are later is in low..high */
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (r->soonest[middle] < moment) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low == r->begin[key] ? NULL : facts_get(r->facts, r->writes[low - 1]);
+}
+
 bool rules_may_be_gone(const struct rules *r, uint32_t key, uint64_t id)
 {
     uint32_t n;
@@ -136,9 +157,9 @@ bool rules_may_be_gone(const struct rules *r, uint32_t key, uint64_t id)
 
 dkv_err rules_run(struct rules *r, const struct history *h)
 {
-    static dkv_err (*const rules[])(struct rules *) = {rules_check_ids,     rules_check_sessions,
-                                                       rules_check_bounds,  rules_check_pages,
-                                                       rules_check_watches, rules_check_locks};
+    static dkv_err (*const rules[])(struct rules *) = {
+        rules_check_ids,   rules_check_values,  rules_check_sessions, rules_check_bounds,
+        rules_check_pages, rules_check_watches, rules_check_locks};
     ensure(history_ok(h));
     *r = (struct rules){.history = h, .facts = history_facts(h)};
     dkv_err err = rules_index(r);
@@ -158,6 +179,7 @@ void rules_fini(struct rules *r)
     }
     mem_free(r->writes);
     mem_free(r->begin);
+    mem_free(r->soonest);
     mem_free(r->may_go);
     *r = (struct rules){0};
 }

@@ -1,6 +1,7 @@
 /* rules.h - do the facts of a history (check/facts.h) agree with each other and with what was promised?
  *
  *   id       one id of a key names one value, one version, one shard
+ *   value    text that is read of a key is what one of its writes put, or may have
  *   session  a session read is not older than its token; an answered token covers what was sent and seen
  *   causal   whoever read a value gets a token that covers what the value's writer had seen
  *   bound    a read said to be at most so old misses nothing acknowledged before that
@@ -38,8 +39,9 @@ struct rules {
     const struct facts *facts;
     uint32_t *writes; /* FACT_WRITE with an id, by key, then id */
     uint32_t write_count;
-    uint32_t *begin; /* of each key's in writes, and the end */
-    bool *may_go;    /* by key: it may have gone without a trace (unknown delete, time to live) */
+    uint32_t *begin;   /* of each key's in writes, and the end */
+    uint64_t *soonest; /* beside writes: the earliest return of that one and the later ones of its key */
+    bool *may_go;      /* by key: it may have gone without a trace (unknown delete, time to live) */
 };
 
 /* Look at all facts of a history, which must be ok and stay as it is. DKV_NO_MEMORY: it says nothing. Finish

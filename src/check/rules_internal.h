@@ -17,6 +17,9 @@ const uint32_t *rules_writes(const struct rules *r, uint32_t key, uint32_t *n);
 /* The last of them with an id of at most limit; NULL: there is none. */
 const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_t limit);
 
+/* The last of them that was acknowledged before that moment; NULL: there is none. */
+const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64_t moment);
+
 /* May the key have gone after its change of that id? By a delete that was acknowledged, or without a trace.
  */
 bool rules_may_be_gone(const struct rules *r, uint32_t key, uint64_t id);
@@ -36,6 +39,7 @@ static inline int rules_cmp(uint64_t a, uint64_t b)
 
 /* The rules; DKV_NO_MEMORY. */
 dkv_err rules_check_ids(struct rules *r) MUST_CHECK;
+dkv_err rules_check_values(struct rules *r) MUST_CHECK;
 dkv_err rules_check_sessions(struct rules *r) MUST_CHECK;
 dkv_err rules_check_bounds(struct rules *r) MUST_CHECK;
 dkv_err rules_check_pages(struct rules *r) MUST_CHECK;

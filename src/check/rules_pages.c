@@ -57,22 +57,20 @@ static void page_check_key(struct page_look *l, uint32_t key)
     }
     uint32_t shard = facts_get(l->rules->facts, writes[0])->shard;
     uint64_t moment = shard == 0 ? 0 : page_moment(l, shard);
-    for (uint32_t i = n; i-- > 0;) {
-        const struct fact *write = facts_get(l->rules->facts, writes[i]);
-        bool due =
-            write->id <= moment || (l->page->consistency == READ_LINEARIZABLE && write->ret < l->page->call);
-        if (!due) {
-            continue;
-        }
-        struct buf *out =
-            page_has(l, write) ? NULL : rules_break(l->rules, "page", l->page->line, write->line);
-        if (out != NULL) {
-            buf_printf(out, "the page misses id %" PRIu64 " of ", write->id);
-            rules_put_key(l->rules, key, out);
-            buf_printf(out, write->id <= moment ? ", though it shows a later change of that shard"
-                                                : ", acknowledged before it was asked for");
-        }
-        return; /* what is older is covered by what is newer */
+    const struct fact *write = rules_last_write(l->rules, key, moment);
+    const struct fact *known =
+        l->page->consistency == READ_LINEARIZABLE ? rules_last_before(l->rules, key, l->page->call) : NULL;
+    if (known != NULL && known->id > moment) {
+        write = known; /* what is older is covered by what is newer */
+    }
+    struct buf *out = write == NULL || page_has(l, write)
+                          ? NULL
+                          : rules_break(l->rules, "page", l->page->line, write->line);
+    if (out != NULL) {
+        buf_printf(out, "the page misses id %" PRIu64 " of ", write->id);
+        rules_put_key(l->rules, key, out);
+        buf_printf(out, write->id <= moment ? ", though it shows a later change of that shard"
+                                            : ", acknowledged before it was asked for");
     }
 }
 

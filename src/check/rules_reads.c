@@ -3,6 +3,7 @@
 #include "check/rules_internal.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 /* ---- id ----------------------------------------------------------------------------------------------- */
 
@@ -53,6 +54,58 @@ dkv_err rules_check_ids(struct rules *r)
     }
     mem_free(all);
     return DKV_OK;
+}
+
+/* ---- value -------------------------------------------------------------------------------------------- */
+
+/* A key and the number of a text, as one number. */
+static uint64_t rules_pair(uint32_t key, struct model_value text)
+{
+    return (uint64_t)key << 32 | (uint32_t)text.n;
+}
+
+static int rules_by_pair(const void *a, const void *b)
+{
+    return rules_cmp(*(const uint64_t *)a, *(const uint64_t *)b);
+}
+
+/* Not numbers, which may be sums. Nor keys of which no write is recorded: somebody else has made them. */
+dkv_err rules_check_values(struct rules *r)
+{
+    const struct history *h = r->history;
+    uint64_t *put = mem_zalloc((size_t)history_count(h) + 1, sizeof *put);
+    bool *written = mem_zalloc((size_t)history_keys(h) + 1, sizeof *written);
+    dkv_err err = put == NULL || written == NULL ? DKV_NO_MEMORY : DKV_OK;
+    size_t n = 0;
+    for (uint32_t i = 0; err == DKV_OK && i < history_count(h); i++) {
+        const struct history_op *o = history_get(h, i);
+        struct model_value value = o->op.verb == MODEL_CAS ? o->op.b : o->op.a;
+        bool puts = o->op.verb == MODEL_PUT || o->op.verb == MODEL_CAS;
+        written[o->key] = written[o->key] || puts;
+        if (puts && value.kind == MODEL_TEXT &&
+            (o->op.outcome == MODEL_OK || o->op.outcome == MODEL_UNKNOWN)) {
+            put[n++] = rules_pair(o->key, value);
+        }
+    }
+    if (err == DKV_OK) {
+        qsort(put, n, sizeof *put, rules_by_pair);
+    }
+    for (uint32_t i = 0; err == DKV_OK && i < facts_count(r->facts); i++) {
+        const struct fact *f = facts_get(r->facts, i);
+        uint64_t pair = rules_pair(f->key, f->value);
+        bool is_read = f->kind == FACT_READ || f->kind == FACT_ITEM || f->kind == FACT_EVENT;
+        bool alien = is_read && f->value.kind == MODEL_TEXT && written[f->key] &&
+                     bsearch(&pair, put, n, sizeof *put, rules_by_pair) == NULL;
+        struct buf *out = alien ? rules_break(r, "value", f->line, 0) : NULL;
+        if (out != NULL) {
+            buf_put_text(out, "no write of ");
+            rules_put_key(r, f->key, out);
+            buf_put_text(out, " has put the value that was read");
+        }
+    }
+    mem_free(put);
+    mem_free(written);
+    return err;
 }
 
 /* ---- session, causal ---------------------------------------------------------------------------------- */
@@ -158,18 +211,9 @@ dkv_err rules_check_sessions(struct rules *r)
 /* The newest write of the key that was acknowledged more than the bound before the read was called. */
 static const struct fact *rules_missed_write(const struct rules *r, const struct fact *read)
 {
-    uint32_t n;
-    const uint32_t *writes = rules_writes(r, read->key, &n);
-    while (n-- > 0) {
-        const struct fact *write = facts_get(r->facts, writes[n]);
-        if (write->id <= read->id) {
-            return NULL;
-        }
-        if (write->ret < read->call && read->call - write->ret > read->bound) {
-            return rules_is_older(r, read, write) ? write : NULL;
-        }
-    }
-    return NULL;
+    const struct fact *write =
+        read->call > read->bound ? rules_last_before(r, read->key, read->call - read->bound) : NULL;
+    return write != NULL && rules_is_older(r, read, write) ? write : NULL;
 }
 
 dkv_err rules_check_bounds(struct rules *r)

@@ -2,11 +2,12 @@
  *
  * Input: the lines of a history. What is read is written again and must then be read as the same; what is
  * refused is refused in one printable line and adds nothing. The history so far is then judged, within a
- * small limit; a violation must have a window, and its report be printable. */
+ * small limit; a violation must have a window, and its report be printable, as must what the rules find. */
 #include "base/mem.h"
 #include "check/check.h"
 #include "check/record.h"
 #include "check/report.h"
+#include "check/rules.h"
 #include "fuzz/fuzz.h"
 
 #define HISTORY_STATES_MAX 2000u
@@ -37,10 +38,10 @@ static void history_try_line(struct record_reader *r, struct slice line, uint32_
     uint32_t before = history_count(r->history);
     dkv_err err = record_read(r, line, number, &why);
     ensure(err == DKV_OK || err == DKV_MALFORMED);
-    ensure(history_count(r->history) == before + (err == DKV_OK));
+    ensure(history_count(r->history) <= before + (err == DKV_OK)); /* some lines are for the rules alone */
     ensure((err == DKV_MALFORMED) == (why.len > 0));
     ensure(fuzz_is_printable(buf_slice(&why)));
-    if (err == DKV_OK) {
+    if (history_count(r->history) > before) {
         history_try_again(r->history, before);
     }
     buf_fini(&why);
@@ -77,6 +78,17 @@ static void history_judge(const struct history *h)
     check_fini(&c);
 }
 
+static void history_try_rules(const struct history *h)
+{
+    struct rules rules;
+    ensure(rules_run(&rules, h) == DKV_OK);
+    for (uint32_t i = 0; i < rules.n; i++) {
+        ensure(rules.findings[i].text.len > 0);
+        ensure(fuzz_is_printable(buf_slice(&rules.findings[i].text)));
+    }
+    rules_fini(&rules);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct slice in = slice_of(data, size);
@@ -92,6 +104,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         in = slice_of(in.data + step, in.len - step);
     }
     history_judge(r.history);
+    history_try_rules(r.history);
     record_reader_fini(&r);
     history_free(r.history);
     return 0;
