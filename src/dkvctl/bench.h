@@ -43,6 +43,7 @@ struct bench_slot {
     uint32_t number;  /* its own */
     uint32_t conn;    /* its connection's */
     enum work_kind kind;
+    bool flies;  /* something is in flight */
     bool writes; /* what is in flight: a put, or a get */
     char key[BENCH_KEY_BYTES];
     struct slice value; /* of a put */

@@ -58,6 +58,7 @@ static struct slice bench_next_value(struct bench *b)
 static void bench_send(struct bench *b, struct bench_slot *s)
 {
     s->value = s->writes ? bench_next_value(b) : (struct slice){0};
+    s->flies = true;
     b->flying++;
     b->transport->send(b, s);
 }
@@ -128,7 +129,7 @@ static void bench_on_alarm(uv_poll_t *alarm, int status, int events)
 
 static void bench_count_unsent(struct bench *b)
 {
-    for (uint64_t i = b->asked; i < b->rate * b->seconds; i++) {
+    for (uint64_t i = b->asked; b->rate > 0 && bench_due_us(b, i) < b->end_us; i++) {
         b->unsent++;
         histogram_put(&b->latency_us, b->end_us - bench_due_us(b, i));
     }
@@ -189,6 +190,7 @@ static bool bench_goes_on(const struct bench *b)
 
 void bench_on_answer(struct bench *b, struct bench_slot *s, const struct reply *rep)
 {
+    s->flies = false;
     b->flying--;
     if (b->phase == BENCH_MEASURING) {
         bench_on_measured(b, s, rep);
@@ -280,8 +282,19 @@ static void bench_measure(struct bench *b)
         uv_run(b->loop, UV_RUN_ONCE);
     }
     progress_wipe(&b->progress);
-    if (b->rate > 0) {
-        bench_count_unsent(b);
+    bench_count_unsent(b);
+}
+
+/* The time is over now. What has no answer yet counts with how long it has waited, as it may be the worst. */
+static void bench_cut_short(struct bench *b, uint64_t now_us)
+{
+    b->end_us = now_us < b->end_us ? now_us : b->end_us;
+    b->measured_us = b->end_us - b->begun_us;
+    bench_count_unsent(b);
+    for (uint64_t i = 0; i < b->slot_count; i++) {
+        if (b->slots[i].flies) {
+            histogram_put(&b->latency_us, now_us - b->slots[i].due_us);
+        }
     }
 }
 
@@ -292,7 +305,7 @@ static bool bench_on_interrupt(void *ctx)
     const struct mix *m = b->workload.mix;
     progress_wipe(&b->progress);
     if (b->phase == BENCH_MEASURING) {
-        b->measured_us = session_now_us() - b->begun_us;
+        bench_cut_short(b, session_now_us());
         bench_report(b);
     }
     return b->phase == BENCH_FILLING ||

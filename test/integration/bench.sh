@@ -76,6 +76,16 @@ load_end
 waited=$(grep -oE '"to_us":[0-9]{7,},"count":[0-9]+' <<<"$OUT" | awk -F '[:,]' '$2 > 1000000 { n += $4 } END { print n + 0 }')
 ((waited >= 200)) || fail "$waited requests took over a second: $OUT"
 
+say "also when it is interrupted before they are answered"
+load_begin --rate 200
+for name in "${NAMES[@]}"; do
+    node_signal STOP "$name"
+done
+sleep 1.5 # likewise
+load_end
+kill -CONT "${PIDS[@]}"
+(($(field max_us) > 1000000 && $(field unsent) >= 200)) || fail "$OUT"
+
 say "a node that dies is a figure, not the end"
 load_begin
 node_kill n3
