@@ -13,7 +13,6 @@
 #define LOAD_OPEN_MS    10000u
 #define LOAD_THINK_MS   4u     /* at most, between two operations of a client: histories stay readable */
 #define LOAD_PULSE_MS   4u     /* between two writes to a shard; gaps are told no finer */
-#define LOAD_PULSES_MAX 64u    /* shards that have one */
 #define LOAD_LINGER_MS  1500u  /* watchers, behind the last write */
 #define LOAD_BACK_MS    30000u /* for each key that is read back */
 #define LOAD_ACCOUNTS   5u
@@ -38,7 +37,7 @@ struct load_client {
     uint64_t back_until; /* and until when; microseconds */
     uint64_t acked_us;   /* pulse: the last write, */
     uint64_t gap_us;     /* and the longest time between two since the mark */
-    bool alive;          /* pulse: one was acknowledged since the mark */
+    bool alive;          /* pulse: one was acknowledged since load_doubt() */
 };
 
 struct load {
@@ -425,6 +424,12 @@ void load_mark(struct load *l)
 {
     for (uint64_t i = l->config.clients; i < l->count; i++) {
         l->all[i].gap_us = 0;
+    }
+}
+
+void load_doubt(struct load *l)
+{
+    for (uint64_t i = l->config.clients; i < l->count; i++) {
         l->all[i].alive = false;
     }
 }

@@ -21,6 +21,7 @@
 #include <stdio.h>
 
 #define LOAD_CLIENTS_MAX 256u
+#define LOAD_PULSES_MAX  64u /* shards that have a pulse: the first ones */
 
 struct load; /* opaque */
 
@@ -63,8 +64,9 @@ dkv_err load_sweep(const struct load *l) MUST_CHECK;
 uint64_t load_gap_us(const struct load *l);
 void load_mark(struct load *l);
 
-/* Answers of the pulse came from every shard since the last load_mark(). */
+/* Answers of the pulse came from every shard since load_doubt(). */
 bool load_is_alive(const struct load *l);
+void load_doubt(struct load *l);
 
 /* The i-th row; NULL: there are no more. */
 const struct load_row *load_row(const struct load *l, size_t i);

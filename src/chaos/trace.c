@@ -89,8 +89,10 @@ static void trace_make_transfer(struct tracer *t)
     txn_put_counts(&t->body, &(struct txn_counts){.compares = 2, .then_ops = 2});
     trace_put_compare(&t->body, buf_slice(&t->key), t->ids[0]);
     trace_put_compare(&t->body, buf_slice(&t->other), t->ids[1]);
-    trace_put_balance(&t->body, buf_slice(&t->key), t->balances[0] - amount);
-    trace_put_balance(&t->body, buf_slice(&t->other), t->balances[1] + amount);
+    t->balances[0] -= amount;
+    t->balances[1] += amount;
+    trace_put_balance(&t->body, buf_slice(&t->key), t->balances[0]);
+    trace_put_balance(&t->body, buf_slice(&t->other), t->balances[1]);
 }
 
 static void trace_make_mget(struct tracer *t)
@@ -248,6 +250,11 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now)
         trace_begin(t, TRACE_BACK, now);
         return i == 0;
     }
+    if (i > 2 * tr->keys) {
+        trace_begin(t, TRACE_BANK, now);
+        t->call.request.consistency = READ_LINEARIZABLE;
+        return i == 2 * tr->keys + 1;
+    }
     buf_reset(&t->key);
     if (i < 2 * tr->keys) {
         buf_printf(&t->key, "%s/%s/%" PRIu64, tr->prefix, i < tr->keys ? "k" : "n", i % tr->keys);
@@ -255,7 +262,7 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now)
         buf_printf(&t->key, "{%s}/under", tr->prefix);
     }
     trace_begin(t, TRACE_BACK, now);
-    return i <= 2 * tr->keys;
+    return true;
 }
 
 /* ---- lines -------------------------------------------------------------------------------------------- */
@@ -315,6 +322,24 @@ static const char *trace_outcome(const struct tracer *t)
     return err == DKV_OK ? "ok" : err == DKV_NOT_FOUND ? "not_found" : "fail";
 }
 
+/* What was asked for binds, and so does what the answer claims beyond that: else a store could get its reads
+ * past the judge by saying that they are stale. */
+static void trace_set_promise(struct json *line, const struct tracer *t)
+{
+    const struct request *q = &t->call.request;
+    const struct reply *rep = &t->call.reply;
+    bool is_weak = q->consistency != READ_LINEARIZABLE && rep->consistency != READ_LINEARIZABLE;
+    if (is_weak) {
+        enum consistency stronger = q->consistency == READ_SESSION ? READ_SESSION : rep->consistency;
+        json_set(line, "consistency", json_new_text(consistency_name(stronger)));
+    }
+    if (rep->has_bound && (q->max_stale_ms == 0 || rep->stale_ms < q->max_stale_ms)) {
+        json_set(line, "bound", json_new_number(1000 * rep->stale_ms));
+    } else if (q->max_stale_ms != 0) {
+        json_set(line, "bound", json_new_number(1000 * q->max_stale_ms));
+    }
+}
+
 /* Where it was, and what the session came to. */
 static void trace_set_places(struct json *line, struct tracer *t)
 {
@@ -328,12 +353,7 @@ static void trace_set_places(struct json *line, struct tracer *t)
     if (rep->index != 0) {
         json_set(line, "index", json_new_number(rep->index));
     }
-    if (rep->consistency != READ_LINEARIZABLE) {
-        json_set(line, "consistency", json_new_text(consistency_name(rep->consistency)));
-    }
-    if (rep->has_bound) {
-        json_set(line, "bound", json_new_number(1000 * rep->stale_ms));
-    }
+    trace_set_promise(line, t);
     if (t->call.request.want_token) {
         bool sound = token_decode(rep->token, &answered) == DKV_OK;
         t->trace->failed = t->trace->failed || !sound;
@@ -495,6 +515,29 @@ static void trace_end_transfer_read(struct tracer *t)
     t->ids[0] = ok ? t->ids[0] : 0;
 }
 
+/* One that is known to have been made is a put of each account. The others show in the sums alone. */
+static void trace_end_transfer(struct tracer *t, uint64_t now)
+{
+    struct txn_results results;
+    const struct slice keys[2] = {buf_slice(&t->key), buf_slice(&t->other)};
+    if (t->call.reply.err != DKV_OK || txn_results_init(&results, t->call.reply.value) != DKV_OK ||
+        !results.then_taken) {
+        return;
+    }
+    for (uint32_t i = 0; i < 2; i++) {
+        struct txn_result one = {0};
+        char balance[24];
+        snprintf(balance, sizeof balance, "%" PRId64, t->balances[i]);
+        t->trace->failed = txn_next_result(&results, &one) != DKV_OK || t->trace->failed;
+        struct json *line = trace_line(t, "put", keys[i]);
+        json_set(line, "value", json_new_text(balance));
+        trace_set_times(line, t, now, "ok");
+        json_set(line, "shard", json_new_number(t->call.reply.shard));
+        json_set(line, "id", json_new_number(one.id));
+        trace_write(t->trace, line);
+    }
+}
+
 /* ---- locks, watches ----------------------------------------------------------------------------------- */
 
 static void trace_end_lock(struct tracer *t, uint64_t now)
@@ -626,7 +669,11 @@ void trace_end(struct tracer *t, uint64_t now)
         trace_end_mget(t, now);
         break;
     case TRACE_TRANSFER_READ:
+        trace_end_mget(t, now);
         trace_end_transfer_read(t);
+        break;
+    case TRACE_TRANSFER:
+        trace_end_transfer(t, now);
         break;
     case TRACE_LOCK:
     case TRACE_UNLOCK:
@@ -638,7 +685,6 @@ void trace_end(struct tracer *t, uint64_t now)
     case TRACE_WATCH:
         trace_end_watch(t, now);
         break;
-    case TRACE_TRANSFER: /* seen by the sums alone */
     case TRACE_WATCH_END:
         break;
     }

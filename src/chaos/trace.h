@@ -78,9 +78,9 @@ struct tracer {
     struct buf cursor;    /* watch: where it is */
     uint64_t fence;       /* 0: does not hold the lock */
     int64_t delta;
-    uint64_t ids[2]; /* transfer: of the accounts as read */
-    int64_t balances[2];
-    bool lost; /* watch: events were gone; nothing more is claimed */
+    uint64_t ids[2];     /* transfer: of the accounts as read */
+    int64_t balances[2]; /* as read, then as they are to be */
+    bool lost;           /* watch: events were gone; nothing more is claimed */
 };
 
 /* The part of a client by its number. Of eight: two for the bank, two that hold a lock by turns, one watcher;
@@ -97,7 +97,7 @@ void trace_begin(struct tracer *t, enum trace_kind kind, uint64_t now);
 void trace_pulse_key(struct tracer *t, uint32_t shard);
 
 /* When all is over: make the read of the i-th key that single operations write ready, as trace_begin() does,
- * so that the history ends with what is there. False: there are no more. */
+ * and behind them that of all accounts, so that the history ends with what is there. False: there are no more. */
 bool trace_back(struct tracer *t, uint64_t i, uint64_t now);
 
 /* Its answer is in t->call.reply: write its lines. */

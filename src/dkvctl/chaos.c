@@ -34,13 +34,14 @@
 #define CHAOS_LOOK_US   100000u   /* from one look at the states to the next */
 #define CHAOS_LINE_MAX  4096u
 #define CHAOS_STATUS_MS 2500u
+#define CHAOS_SIGNALS   3u
 
 /* The loop of a run. */
 struct course {
     struct chaos *chaos;
     uv_loop_t loop;
     uv_timer_t turn;
-    uv_signal_t signals[2];
+    uv_signal_t signals[CHAOS_SIGNALS];
     uv_poll_t commands; /* told: stdin */
     bool told_all;      /* it has ended */
     size_t next;        /* fault of the schedule */
@@ -194,11 +195,11 @@ static void course_on_signal(uv_signal_t *handle, int number)
 /* DKV_CONFIG: stdin is nothing that can be waited for. */
 static dkv_err course_open(struct course *o, struct chaos *c)
 {
-    static const int numbers[2] = {SIGINT, SIGTERM};
+    static const int numbers[CHAOS_SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
     *o = (struct course){.chaos = c};
     ensure(uv_loop_init(&o->loop) == 0);
     uv_timer_init(&o->loop, &o->turn);
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < CHAOS_SIGNALS; i++) {
         uv_signal_init(&o->loop, &o->signals[i]);
         o->signals[i].data = c;
         uv_signal_start(&o->signals[i], course_on_signal, numbers[i]);
@@ -222,8 +223,9 @@ static void course_close(struct course *o)
     }
     uv_run(&o->loop, UV_RUN_NOWAIT);
     uv_close((uv_handle_t *)&o->turn, NULL);
-    uv_close((uv_handle_t *)&o->signals[0], NULL);
-    uv_close((uv_handle_t *)&o->signals[1], NULL);
+    for (size_t i = 0; i < CHAOS_SIGNALS; i++) {
+        uv_close((uv_handle_t *)&o->signals[i], NULL);
+    }
     if (o->chaos->told) {
         uv_close((uv_handle_t *)&o->commands, NULL);
     }
@@ -238,11 +240,11 @@ static void course_heal_all(struct course *o)
 {
     struct chaos *c = o->chaos;
     uint64_t begin = session_now_us();
-    chaos_close_event(c);
-    load_mark(c->load);
+    load_doubt(c->load);
     while (!load_is_alive(c->load) && session_now_us() < begin + CHAOS_ALIVE_US && c->nodes.lost.len == 0) {
         uv_run(&o->loop, UV_RUN_ONCE);
     }
+    chaos_close_event(c); /* the time until now is the last fault's */
     c->stuck = !load_is_alive(c->load);
     if (!c->stuck) {
         chaos_say(c, "all is healed, and every shard takes writes %" PRIu64 " ms later",
@@ -299,7 +301,7 @@ static enum chaos_states chaos_look_at_states(const struct chaos *c)
 static void course_compare(struct course *o)
 {
     struct chaos *c = o->chaos;
-    uint64_t wait_us = c->nodes.own ? CHAOS_EQUAL_US : CHAOS_OTHERS_US;
+    uint64_t wait_us = c->nodes.own || c->must_compare ? CHAOS_EQUAL_US : CHAOS_OTHERS_US;
     uint64_t end = session_now_us() + wait_us;
     chaos_say(c, "waiting up to %" PRIu64 " s for the replicas to compare their states", wait_us / 1000000);
     c->states = STATES_UNKNOWN;
@@ -360,6 +362,10 @@ static void course_run(struct course *o)
 {
     struct chaos *c = o->chaos;
     c->begun_us = session_now_us();
+    if (load_shards(c->load) > LOAD_PULSES_MAX) {
+        chaos_say(c, "whether a shard takes writes is looked at for the first %u of %u", LOAD_PULSES_MAX,
+                  load_shards(c->load));
+    }
     load_start(c->load);
     while (course_has_time(o) || o->hurting) {
         uv_run(&o->loop, UV_RUN_ONCE);

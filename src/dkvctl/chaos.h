@@ -77,6 +77,7 @@ struct chaos {
     uint64_t shards_wanted;
     const char *cluster_dir; /* --dir; NULL: none */
     const char *out_dir;     /* where the folders of runs are */
+    bool must_compare;       /* also in a cluster of somebody else: replicas that were not compared are bad */
 
     char dir[PATH_MAX]; /* of this run */
     bool told;          /* faults come by stdin */
@@ -88,7 +89,7 @@ struct chaos {
     struct input in; /* told: stdin */
     uint64_t begun_us;
     struct buf events;   /* struct chaos_event */
-    unsigned interrupts; /* SIGINT, SIGTERM so far */
+    unsigned interrupts; /* SIGINT, SIGTERM, SIGHUP so far */
 
     /* out */
     bool stuck;  /* some shard took no writes after all was healed */

@@ -186,7 +186,8 @@ static void chaos_blame(const struct chaos *c, struct buf *out)
     }
     if (c->states == STATES_DIFFER) {
         buf_put_text(out, "replicas have different states (dkvctl status); ");
-    } else if (c->states == STATES_UNKNOWN && c->nodes.own && !c->stuck && c->nodes.lost.len == 0) {
+    } else if (c->states == STATES_UNKNOWN && (c->nodes.own || c->must_compare) && !c->stuck &&
+               c->nodes.lost.len == 0) {
         buf_put_text(out, "replicas were not compared in time; ");
     }
     if (c->untidy) {

@@ -65,19 +65,30 @@ static bool chaos_make_dir(struct chaos *c)
     return false;
 }
 
-/* What replay needs to do the same again. */
-static bool chaos_note_flags(const struct chaos *c)
+/* What replay needs to do the same again, on a cluster of its own: there "all" may be more faults. */
+static bool chaos_note_flags(const struct chaos *c, uint32_t kinds)
 {
+    const struct local *l = &c->nodes.local;
     char path[PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/flags", c->dir);
     FILE *f = fopen(path, "w");
     if (f == NULL) {
         return false;
     }
-    fprintf(f,
-            "--seconds=%" PRIu64 " --seed=%" PRIu64 " --faults=%s --clients=%" PRIu64 " --keys=%" PRIu64
-            " --nodes=%" PRIu64 " --shards=%" PRIu64 "\n",
-            c->seconds, c->seed, c->faults, c->clients, c->keys, c->nodes_wanted, c->shards_wanted);
+    fprintf(f, "--seconds=%" PRIu64 " --seed=%" PRIu64 " --clients=%" PRIu64 " --keys=%" PRIu64, c->seconds,
+            c->seed, c->clients, c->keys);
+    const char *before = " --faults=";
+    for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++) {
+        if ((kinds & (1u << kind)) != 0) {
+            fprintf(f, "%s%s", before, fault_name(kind));
+            before = ",";
+        }
+    }
+    if (kinds == 0) {
+        fprintf(f, "%s%s%s\n", before, c->faults, c->must_compare ? " --must-compare" : "");
+    } else {
+        fprintf(f, " --nodes=%" PRIu64 " --shards=%" PRIu64 "\n", l->nodes, l->shards);
+    }
     return fclose(f) == 0;
 }
 
@@ -120,12 +131,13 @@ static dkv_err chaos_make_schedule(struct chaos *c, uint32_t kinds)
 static int chaos_begin(struct chaos *c, uint32_t kinds)
 {
     struct buf why = {0};
-    if (!chaos_make_dir(c) || !chaos_note_flags(c)) {
+    if (!chaos_make_dir(c)) {
         return 1;
     }
     chaos_say(c, "seed %" PRIu64 ", in %s", c->seed, c->dir);
     dkv_err err = chaos_find_cluster(c, &why);
     err = err == DKV_OK ? chaos_make_schedule(c, kinds) : err;
+    err = err == DKV_OK && !chaos_note_flags(c, kinds) ? DKV_IO : err;
     if (err != DKV_OK) {
         out_error("chaos: %s%s%s", err_text(err), why.len > 0 ? ": " : "", buf_text(&why));
     }
@@ -137,8 +149,8 @@ static int chaos_begin(struct chaos *c, uint32_t kinds)
     } else if (code == CTL_EXIT_CHECK) {
         struct buf out_dir = {0};
         words_quote(c->out_dir, &out_dir);
-        out_note(c->ctl, "all that is left of it is in %s; once more: dkvctl chaos replay --out %s %" PRIu64,
-                 c->dir, buf_text(&out_dir), c->seed);
+        out_note(c->ctl, "all that is left of it is in %s; once more: dkvctl chaos replay --out %s %s",
+                 c->dir, buf_text(&out_dir), strrchr(c->dir, '/') + 1);
         buf_fini(&out_dir);
     }
     return code;
@@ -254,6 +266,10 @@ static int chaos_parse(struct chaos *c, struct arg_input *in)
          .value = "DIR",
          .help = "hurt the cluster that `cluster up` made there",
          .text = &c->cluster_dir},
+        {.name = "must-compare",
+         .kind = ARG_SWITCH,
+         .help = "it is bad if the replicas are not compared at the end",
+         .on = &c->must_compare},
         chaos_out_arg(c),
     };
     return ctl_parse(c->ctl, rows, sizeof rows / sizeof rows[0], in);

@@ -86,6 +86,11 @@ wait_until 60 "the run to wait" grep -q 'waiting up to 10 s for the replicas' "$
 disown "$run" # nobody needs to hear of its end
 kill -KILL "$run"
 
+say "one that is to compare them, and does not, is bad"
+"$BIN/dkvctl" -e "$ENDPOINTS" chaos run --seconds 5 --faults none --must-compare --out "$DIR/out" >"$DIR/waiting" 2>&1 &
+uncompared=$! # it waits beside what follows
+OTHERS+=("$uncompared")
+
 say "flags that make no sense"
 expect 2 chaos run --faults kill,flood
 [[ $ERR == *'the faults are kill, '* ]] || fail "$ERR"
@@ -131,3 +136,16 @@ awk 'function member(text, name) {
     "$history" "$history" >"$DIR/tampered.jsonl"
 (($(wc -l <"$DIR/tampered.jsonl") + 1 == $(wc -l <"$history"))) || fail "no event to leave out"
 expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
+
+# The last look at the bank finds nothing, as if all its transfers were lost.
+awk '/"op":"scan"/ && /bank/ { last = NR } { line[NR] = $0 }
+    END {
+        sub(/"value":\[.*\]\]/, "\"value\":[]", line[last])
+        for (i = 1; i <= NR; i++) print line[i]
+    }' \
+    "$history" >"$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
+
+code=0
+wait "$uncompared" || code=$?
+[[ $code == 9 && $(<"$DIR/waiting") == *'BAD: replicas were not compared in time'* ]] || fail "$(<"$DIR/waiting")"

@@ -32,7 +32,8 @@ chaos_need() {
 chaos_begin() {
     local pipe=$DIR/faults
     mkfifo "$pipe"
-    "$BIN/dkvctl" -e "$ENDPOINTS" chaos run --faults - --clients "${CHAOS_CLIENTS:-16}" --out "$DIR/chaos" <"$pipe" &
+    "$BIN/dkvctl" -e "$ENDPOINTS" chaos run --faults - --must-compare --clients "${CHAOS_CLIENTS:-16}" \
+        --out "$DIR/chaos" <"$pipe" &
     CHAOS=$!
     exec {CHAOS_IN}>"$pipe"
     OTHERS+=("$CHAOS")

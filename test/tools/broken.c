@@ -1,13 +1,15 @@
 /* broken.c - a dkvd that breaks one promise, so that whoever judges it can be seen to notice
  * (test/integration/chaos-can-fail.sh). $DKV_BROKEN says which:
  *
- *   reads    every replica answers every read from what it has, and asks nobody
+ *   reads    every replica answers every read from what it has, and asks nobody; it says that they are stale,
+ *            which is no excuse
  *   acks     a leader acknowledges puts when it has proposed them, not when they are committed
  *   syncs    nothing is synced to the disk
  *   journal  what stands behind the first damage in the journal is taken for never written
  *
  * The calls that matter are wrapped by the linker (-Wl,--wrap, local.mk), so that nothing of this is in dkvd.
  */
+#include "front/promise.h"
 #include "shard/replica_internal.h"
 #include "wal/batch.h"
 
@@ -24,6 +26,8 @@ static bool broken(const char *promise)
  * NOLINTBEGIN(bugprone-reserved-identifier) */
 bool __real_replica_wants_round(const struct replica *r, bool rested);
 bool __wrap_replica_wants_round(const struct replica *r, bool rested);
+void __real_promise_make(struct router_call *call, struct replica *replica, enum consistency given);
+void __wrap_promise_make(struct router_call *call, struct replica *replica, enum consistency given);
 void __real_replica_drain(struct replica *r, uint64_t now_ms);
 void __wrap_replica_drain(struct replica *r, uint64_t now_ms);
 int __real_fdatasync(int fd);
@@ -47,6 +51,11 @@ bool __wrap_replica_wants_round(const struct replica *r, bool rested)
         replica_serve_reads(own);
     }
     return __real_replica_wants_round(r, rested);
+}
+
+void __wrap_promise_make(struct router_call *call, struct replica *replica, enum consistency given)
+{
+    __real_promise_make(call, replica, broken("reads") ? READ_STALE : given);
 }
 
 /* It is called behind every proposal. */
