@@ -19,15 +19,14 @@
 #define EXPIRE_KEYS_MAX        64u
 
 /* exactly once: what a shard remembers of writes */
-#define SHARD_CLIENTS_MAX      262144u      /* clients of a shard */
-#define CLIENT_ANSWERS_MAX     4096u        /* kept for one client: its window of unanswered writes */
-#define ANSWERS_BYTES_MAX      (128u << 20) /* of all clients of a shard; */
-#define ANSWERS_LONG_BYTES_MAX (96u << 20)  /* from here on no write that may answer with values */
-#define WRITE_LIFE_MS          60000u       /* a write may be applied no later than this after it was begun */
-#define ANSWER_KEPT_MS         120000u /* log time; an answer nobody disowned is kept for so long at least */
-#define LOG_TIME_AHEAD_MS      30000u  /* what a leader tells is at most so far ahead of its log */
-#define NODE_IDENTITIES        64u     /* of a node, for writes that bring none, */
-#define NODE_WINDOW            1024u   /* and numbers of each that shards may have to remember */
+#define SHARD_CLIENTS_MAX  262144u      /* clients of a shard */
+#define CLIENT_ANSWERS_MAX 4096u        /* kept for one client: its window of unanswered writes */
+#define ANSWERS_BYTES_MAX  (128u << 20) /* of all clients of a shard */
+#define WRITE_LIFE_MS      60000u       /* a write may be applied no later than this after it was begun */
+#define ANSWER_KEPT_MS     120000u      /* log time; an answer nobody disowned is kept for so long at least */
+#define LOG_TIME_AHEAD_MS  30000u       /* what a leader tells is at most so far ahead of its log */
+#define NODE_IDENTITIES    64u          /* of a node, for writes that bring none, */
+#define NODE_WINDOW        1024u        /* and numbers of each that shards may have to remember */
 
 /* watches and locks */
 #define EVENTS_BYTES_ALL (128u << 20) /* of the rings of all shards: keys, values and 27 bytes an event; */

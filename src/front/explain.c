@@ -79,9 +79,7 @@ static void explain_limit(const struct request *q, struct buf *why)
         buf_printf(why, "the shard holds %u locks, the most it may; or ", SHARD_LOCKS_MAX);
     }
     buf_printf(why, "the shard remembers as many writes as it may: of %u clients, %u of a client, %u bytes",
-               SHARD_CLIENTS_MAX, CLIENT_ANSWERS_MAX,
-               q->want_previous || q->op == OP_TXN || q->op == OP_MPUT ? ANSWERS_LONG_BYTES_MAX
-                                                                       : ANSWERS_BYTES_MAX);
+               SHARD_CLIENTS_MAX, CLIENT_ANSWERS_MAX, ANSWERS_BYTES_MAX);
 }
 
 void explain_result(const struct request *q, const struct state_result *result, struct buf *why)

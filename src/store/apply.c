@@ -149,13 +149,6 @@ static dkv_err apply_begin(const struct apply *a)
     return events_begin(s->events, tree_keys(s->keys) == 0 ? 0 : a->index - 1);
 }
 
-/* A hundred answers that hold large values would leave no room for any put or lock. */
-static bool apply_may_answer(const struct apply *a)
-{
-    bool is_long = write_id_is_set(&a->c->id) && (a->c->want_previous || a->c->op == COMMAND_TXN);
-    return !is_long || answers_memory(a->s->answers) < ANSWERS_LONG_BYTES_MAX;
-}
-
 /* Whoever reads from here on gets what the command depends on, whether it changes anything or not. */
 static void apply_with(struct apply *a, const struct token *token)
 {
@@ -163,11 +156,7 @@ static void apply_with(struct apply *a, const struct token *token)
     if (a->out->err != DKV_OK) {
         return;
     }
-    if (apply_may_answer(a)) {
-        apply_dispatch(a);
-    } else {
-        a->out->err = DKV_LIMIT;
-    }
+    apply_dispatch(a);
     if (write_id_is_set(&a->c->id) && a->out->err != DKV_NO_MEMORY) {
         dkv_err err = answers_keep(a->s->answers, &a->c->id, a->now, a->out);
         a->out->err = err == DKV_OK ? a->out->err : err;

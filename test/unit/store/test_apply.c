@@ -368,27 +368,6 @@ START_TEST(a_repeated_write_is_answered_as_it_was_and_changes_nothing)
 }
 END_TEST
 
-START_TEST(long_answers_leave_room_for_short_ones)
-{
-    static char large[VALUE_BYTES_MAX + 1];
-    memset(large, 'x', VALUE_BYTES_MAX);
-    put("k", large, 0);
-    struct command c = {
-        .op = COMMAND_PUT, .key = slice_str("k"), .value = slice_str(large), .want_previous = true};
-    c.id = (struct write_id){.client = "me", .sequence = 1, .lowest_unanswered = 1, .not_after = 10000};
-    for (; c.id.sequence <= ANSWERS_LONG_BYTES_MAX / VALUE_BYTES_MAX; c.id.sequence++) {
-        ck_assert_int_eq(apply(c).err, DKV_OK);
-    }
-    c.value = slice_str("short");
-    ck_assert_int_eq(apply(c).err, DKV_LIMIT);
-    ck_assert(apply(c).repeated); /* a late copy is not applied when there is room again */
-    ck_assert_uint_eq(get("k").value.len, VALUE_BYTES_MAX);
-    c.id.sequence++;
-    c.want_previous = false;
-    ck_assert_int_eq(apply(c).err, DKV_OK);
-}
-END_TEST
-
 START_TEST(every_outcome_is_remembered_but_that_of_a_write_which_was_none_of_the_shards)
 {
     struct command c = {.op = COMMAND_PUT, .key = slice_str("k"), .condition = CONDITION_PRESENT};
@@ -631,7 +610,6 @@ Suite *apply_suite(void)
     tcase_add_test(t, a_lock_is_taken_kept_and_given_back_by_its_token_alone);
     tcase_add_test(t, a_fenced_write_is_done_only_while_its_token_holds_the_lock);
     tcase_add_test(t, a_key_lock_or_fence_of_another_shard_is_refused_and_so_is_one_without_bytes);
-    tcase_add_test(t, long_answers_leave_room_for_short_ones);
     tcase_add_test(t, a_repeated_write_is_answered_as_it_was_and_changes_nothing);
     tcase_add_test(t, every_outcome_is_remembered_but_that_of_a_write_which_was_none_of_the_shards);
     tcase_add_test(t, identity_counts_in_version_2_alone);
