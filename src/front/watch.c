@@ -104,6 +104,8 @@ static void watch_begin_anew(struct watch *w)
             watch_release(part);
             part->place = (struct token_place){.shard = part->shard};
             part->placed = false;
+            part->n = 0;
+            part->bytes = 0;
             part->err = DKV_OK;
             w->starting++;
         }
@@ -186,12 +188,13 @@ static struct replica *watch_replica(const struct watch_part *part)
     return node_reader(router_node(part->watch->call->router), part->shard);
 }
 
-/* Is there credit left? If not, the watch is looked at again when it is its turn. */
+/* Is there credit left? If not, the watch goes on when it is its turn: at once if it holds events, so that
+ * never many do. */
 static bool watch_has_credit(struct watch *w)
 {
     struct watches *ws = &w->call->router->watches;
     if (ws->credit == 0 && list_empty(&w->line)) {
-        list_push(&ws->in_line, &w->line);
+        list_push(w->n > 0 ? ws->in_line.next : &ws->in_line, &w->line);
     }
     return ws->credit > 0;
 }
@@ -199,15 +202,14 @@ static bool watch_has_credit(struct watch *w)
 struct watch_walk {
     struct watch_part *part;
     struct replica_watch filter;
-    uint32_t n;
-    size_t bytes;
     bool stopped; /* before the end: the answer has enough of this shard, or the credit is used up */
 };
 
 static bool watch_visit(void *ctx, const struct event *event)
 {
     struct watch_walk *walk = ctx;
-    struct watch *w = walk->part->watch;
+    struct watch_part *part = walk->part;
+    struct watch *w = part->watch;
     size_t cost = WATCH_STEP_COST + event->key.len;
     if (replica_watch_wants(&walk->filter, event->key)) {
         struct watched e = {.kind = (enum watched_kind)event->kind,
@@ -215,20 +217,22 @@ static bool watch_visit(void *ctx, const struct event *event)
                             .value = event->value,
                             .id = event->index,
                             .version = event->version,
-                            .shard = walk->part->shard,
+                            .shard = part->shard,
                             .ordinal = event->ordinal};
-        bool fits = walk->n < w->quota && walk->bytes + watched_cost(&e) <= w->quota_bytes;
-        walk->stopped = walk->n > 0 && !fits;
+        bool fits = part->n < w->quota && part->bytes + watched_cost(&e) <= w->quota_bytes;
+        walk->stopped = part->n > 0 && !fits;
         if (walk->stopped) {
             return false;
         }
         watched_put(&w->items, &e);
-        walk->n++;
-        walk->bytes += watched_cost(&e);
+        part->n++;
+        part->bytes += watched_cost(&e);
+        w->n++;
+        w->bytes += watched_cost(&e);
         cost += watched_cost(&e);
     }
-    walk->part->place.index = event->index;
-    walk->part->place.ordinal = event->ordinal + 1;
+    part->place.index = event->index;
+    part->place.ordinal = event->ordinal + 1;
     watches_spend(&w->call->router->watches, cost);
     walk->stopped = !watch_has_credit(w);
     return !walk->stopped;
@@ -253,9 +257,12 @@ static bool watch_collect(struct watch_part *part, const struct state *state)
     if (!walk.stopped) {
         watch_move_behind(part, state_index(state));
     }
-    w->n += walk.n;
-    w->bytes += walk.bytes;
     return !walk.stopped;
+}
+
+static bool watch_has_room(const struct watch *w)
+{
+    return w->n == 0 || (w->n + w->quota <= w->limit && w->bytes < w->limit_bytes);
 }
 
 static bool watch_has_answer(const struct watch *w)
@@ -276,10 +283,12 @@ static void watch_wait_here(struct watch_part *part, struct replica *replica)
 
 /* ---- one shard ---------------------------------------------------------------------------------------- */
 
-/* Answer if there is something to answer with. True: w is gone. */
+/* Answer if there is something to answer with; but who has the next turn first reads on, or a cursor would
+ * get no further with a poll than one turn's credit. True: w is gone. */
 static bool watch_is_over(struct watch *w)
 {
-    bool over = w->starts ? w->starting == 0 : watch_has_answer(w);
+    bool reads_on = w->call->router->watches.in_line.next == &w->line && watch_has_room(w);
+    bool over = w->starts ? w->starting == 0 : watch_has_answer(w) && !reads_on;
     if (over) {
         watch_answer(w);
     }
@@ -330,11 +339,6 @@ static void watch_check_place(struct watch_part *part, struct replica *replica)
         part->check = check;
         replica_read(replica, &check->read);
     }
-}
-
-static bool watch_has_room(const struct watch *w)
-{
-    return w->n == 0 || (w->n + w->quota <= w->limit && w->bytes < w->limit_bytes);
 }
 
 /* What a shard with a place has; or wait for it, here or elsewhere. Not while others start: the answer then is
@@ -481,17 +485,21 @@ static void watch_on_event(struct replica_watch *wait, dkv_err err)
 
 /* ---- the whole ---------------------------------------------------------------------------------------- */
 
-/* Go on with the shards of which nothing is on its way, from the first one on. */
+/* One round over the shards of which nothing is on its way; without credit it goes on later where it is. */
 static void watch_go(struct watch *w)
 {
-    for (uint32_t i = 0; i < w->part_count; i++) {
-        struct watch_part *part = &w->parts[(w->first + i) % w->part_count];
+    for (; w->looked < w->part_count; w->looked++) {
+        struct watch_part *part = &w->parts[(w->first + w->looked) % w->part_count];
         if (part->state == PART_IDLE && part->placed) {
             watch_part_look(part);
         } else if (part->state == PART_IDLE) {
             watch_part_start(part);
         }
+        if (!list_empty(&w->line)) {
+            return;
+        }
     }
+    w->looked = 0;
 }
 
 /* No answer can be given while the replica here confirms an index; that ends by the end of its patience. */

@@ -30,6 +30,8 @@ struct watch_part {
     struct token_place place;
     dkv_err err; /* why nothing was heard of it; DKV_OK: it was */
     unsigned attempts;
+    uint32_t n; /* events of the answer that are from the replica here */
+    size_t bytes;
     union {
         struct replica_read read;
         struct replica_watch wait;
@@ -55,7 +57,8 @@ struct watch {
     uint32_t quota; /* of one shard */
     size_t quota_bytes;
     uint32_t part_count;
-    uint32_t first; /* the part that is looked at before the others */
+    uint32_t first;  /* the part that is looked at before the others, */
+    uint32_t looked; /* and how many were in this round */
     struct watch_part parts[];
 };
 

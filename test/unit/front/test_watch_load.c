@@ -154,6 +154,29 @@ START_TEST(a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_
 }
 END_TEST
 
+/* Or who polls now and then would fall behind, though few events are his. */
+START_TEST(one_poll_reads_all_there_is_however_many_turns_it_takes)
+{
+    static char other[KEY_BYTES_MAX];
+    struct world *w = running_large(1, 2);
+    struct watcher one;
+    watcher_init(&one, w, "k", true);
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    memset(other, 'x', sizeof other - 1);
+    for (unsigned i = 0; i < 1000; i++) {
+        char key[] = {'k', (char)('a' + i / 100), '\0'};
+        other[0] = (char)('A' + i % 26);
+        do_put(w, 1, i % 100 == 0 ? key : other, "");
+    }
+    uint64_t from = w->now_ms;
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    ck_assert_uint_eq(one.events, 10);
+    ck_assert_uint_lt(w->now_ms - from, 50);
+    watcher_fini(&one);
+    world_free(w);
+}
+END_TEST
+
 /* Else they would be held, of all other shards, for as long as that one takes. */
 START_TEST(a_cursor_that_lacks_a_shard_gets_its_place_before_any_events)
 {
@@ -184,6 +207,7 @@ Suite *watch_load_suite(void)
     tcase_add_loop_test(t, a_watcher_of_a_quiet_key_misses_nothing_on_a_busy_shard, 0, 2);
     tcase_add_test(t, an_event_wakes_all_who_want_it_and_nobody_else);
     tcase_add_loop_test(t, a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest, 0, 2);
+    tcase_add_test(t, one_poll_reads_all_there_is_however_many_turns_it_takes);
     tcase_add_test(t, a_cursor_that_lacks_a_shard_gets_its_place_before_any_events);
     suite_add_tcase(s, t);
     return s;
