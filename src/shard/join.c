@@ -65,7 +65,8 @@ enum join_verdict join_judge(const struct join *j, const struct peer_identity *w
     if (join_is_recorded(j, who->node, who->incarnation) && j->nodes[who->node].life >= life) {
         return JOIN_WELCOME;
     }
-    return who->voting || !j->voting ? JOIN_RECORD : JOIN_WELCOME;
+    bool founds = !j->voting && map_node(j->map, j->self)->life == 1;
+    return who->voting || founds ? JOIN_RECORD : JOIN_WELCOME;
 }
 
 bool join_hears(const struct join *j, const struct peer_identity *who)

@@ -114,9 +114,17 @@ static void node_on_durable_vote(struct node *n)
 
 /* ---- handshakes --------------------------------------------------------------------------------------- */
 
-/* Write the incarnation down; the caller, if one waits, is welcomed when that is durable. */
+/* Write the incarnation down; the caller, if one waits, is welcomed when that is durable. False: not now. Of
+ * two callers of one name the second waits, because of two notes a start would believe the later. */
 static bool node_record(struct node *n, const struct peer_identity *who, struct handshake *h)
 {
+    for (size_t i = 0; i < RECORDINGS_MAX; i++) {
+        const struct recording *rec = &n->recordings[i];
+        if (rec->batch != 0 && rec->node == who->node &&
+            memcmp(rec->incarnation, who->incarnation, PEER_INCARNATION_BYTES) != 0) {
+            return false;
+        }
+    }
     for (size_t i = 0; i < RECORDINGS_MAX; i++) {
         struct recording *rec = &n->recordings[i];
         if (rec->batch == 0) {
@@ -132,7 +140,7 @@ static bool node_record(struct node *n, const struct peer_identity *who, struct 
     return false;
 }
 
-/* Two callers of one name may have been recorded in one batch: the first one counts, as in the journal. */
+/* Unless the node was disowned meanwhile. */
 static void node_on_recorded(struct node *n, struct recording *rec)
 {
     bool other = join_is_taken(&n->join, rec->node, rec->incarnation, rec->life);

@@ -210,6 +210,21 @@ START_TEST(for_a_later_life_another_directory_is_let_in_and_the_former_one_is_no
 }
 END_TEST
 
+START_TEST(a_directory_that_replaces_another_records_only_those_who_vote)
+{
+    struct map *map = three_nodes();
+    struct join j;
+    map->nodes[0].life = 2;
+    join_init(&j, map, 1);
+    struct peer_identity empty = node(map, 2, 8, false);
+    struct peer_identity real = node(map, 2, 7, true);
+    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
+    ck_assert(!join_hears(&j, &empty));
+    ck_assert_int_eq(join_judge(&j, &real), JOIN_RECORD);
+    map_free(map);
+}
+END_TEST
+
 START_TEST(a_directory_waits_for_the_newest_map_anyone_who_answered_has)
 {
     struct map *map = three_nodes();
@@ -262,6 +277,7 @@ Suite *join_suite(void)
     tcase_add_test(t, a_disowned_directory_is_refused_and_the_nodes_next_life_is_not);
     tcase_add_test(t, raft_is_heard_only_from_recorded_nodes_whose_life_goes_on);
     tcase_add_test(t, for_a_later_life_another_directory_is_let_in_and_the_former_one_is_not);
+    tcase_add_test(t, a_directory_that_replaces_another_records_only_those_who_vote);
     tcase_add_test(t, a_directory_waits_for_the_newest_map_anyone_who_answered_has);
     tcase_add_test(t, a_directory_that_votes_is_over_when_the_map_gives_its_node_another_life);
     suite_add_tcase(s, t);
