@@ -116,18 +116,20 @@ static void leaders_decide(struct router_call *call, uint32_t node)
     node_replace_member(call->router->config.node, &call->replacing, call->deadline_ms);
 }
 
-/* The shards in which this node has no vote: their leaders are asked who votes there. */
+/* The shards of which this node cannot tell: their leaders are asked who votes there. */
 struct survey_of {
     struct router_call call; /* STATUS */
     struct router_call *whole;
     uint32_t node; /* to be given up */
 };
 
-/* A replica that is still being filled may not know of any voters. */
+/* A replica that is still being filled may not know of any voters; and that a node has a link does not show
+ * that it works, as a leader does. */
 static bool leaders_knows(struct node *n, const struct map_shard *shard, uint32_t node)
 {
     struct replica *r = node_replica(n, shard->id);
-    return map_replica_on(shard, node) == NULL || (r != NULL && replica_votes(r));
+    return map_replica_on(shard, node) == NULL ||
+           (r != NULL && replica_votes(r) && node_leader(n, shard->id) != 0);
 }
 
 /* Of the voters that its leader names, is a majority up without that node? Without a leader there is none. */
@@ -181,7 +183,7 @@ static void leaders_on_surveyed(struct router_call *call, const struct reply *re
     }
 }
 
-/* False: this node votes in all shards that the other one has. */
+/* False: this node can tell of all shards that the other one has. */
 static bool leaders_survey(struct router_call *call, uint32_t node)
 {
     struct node *n = call->router->config.node;
