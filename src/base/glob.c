@@ -68,7 +68,7 @@ bool glob_match(struct slice pattern, struct slice text, uint64_t *steps)
             return false;
         }
     }
-    while (glob_is_star(pattern, at)) {
+    for (; *steps > 0 && glob_is_star(pattern, at); --*steps) {
         at++;
     }
     return at == pattern.len && *steps > 0;

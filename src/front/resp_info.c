@@ -138,8 +138,8 @@ static void config_put_value(const struct resp_call *call, size_t i)
 static bool config_is_wanted(const char *name, struct resp_args args)
 {
     bool is_wanted = false;
-    while (args.n > 0 && !is_wanted) {
-        uint64_t steps = GLOB_STEPS;
+    uint64_t steps = GLOB_STEPS;
+    while (args.n > 0 && !is_wanted && steps > 0) {
         is_wanted = glob_match(resp_next(&args), slice_str(name), &steps);
     }
     return is_wanted;

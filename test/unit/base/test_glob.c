@@ -123,6 +123,10 @@ START_TEST(a_pattern_made_to_be_slow_ends_with_its_budget)
     steps = UINT64_MAX;
     ck_assert(!glob_match(slice_of(pattern, sizeof pattern), slice_of(text, sizeof text), &steps));
     ck_assert_uint_le(UINT64_MAX - steps, 4u * SLOW_BYTES * SLOW_BYTES);
+    memset(pattern, '*', sizeof pattern); /* also those behind the end of the text */
+    steps = 1000;
+    ck_assert(!glob_match(slice_of(pattern, sizeof pattern), slice_of(text, 0), &steps));
+    ck_assert_uint_eq(steps, 0);
 }
 END_TEST
 
