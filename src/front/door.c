@@ -38,7 +38,8 @@ struct door *door_new(struct router *router)
     d->conns_max = CONNS_MAX;
     d->spares = (struct spares){.bytes = ASK_BYTES, .most = ASKS_KEPT};
     d->doc = pack_doc_new();
-    if (d->doc == NULL) {
+    if (d->doc == NULL || !order_init(&d->resp.keys)) {
+        pack_doc_free(d->doc);
         mem_free(d);
         return NULL;
     }

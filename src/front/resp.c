@@ -10,6 +10,7 @@
 
 void resp_hall_fini(struct resp_hall *hall)
 {
+    order_fini(&hall->keys);
     cursors_fini(&hall->cursors);
     buf_fini(&hall->line);
 }
@@ -275,9 +276,9 @@ static bool resp_run_line(struct conn *c, struct slice line)
 static void resp_enter(struct conn *c)
 {
     struct resp_hall *hall = &c->door->resp;
-    if (hall->secret == 0) {
-        memcpy(&hall->secret, c->door->router->config.identity, sizeof hall->secret);
-        hall->secret |= 1;
+    if (hall->keys.secret == 0) {
+        memcpy(&hall->keys.secret, c->door->router->config.identity, sizeof hall->keys.secret);
+        hall->keys.secret |= 1;
     }
     uint64_t now = router_now(c->door->router);
     c->as.resp = (struct resp_guest){.version = RESP_2, .id = ++hall->last_id, .entered_ms = now};

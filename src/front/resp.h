@@ -39,13 +39,12 @@ struct resp_guest {
     char name[RESP_NAME_BYTES];
 };
 
-/* Of all connections. All-zero is as good as new. */
+/* Of all connections. All-zero is as good as new, once order_init() has had its keys. */
 struct resp_hall {
     struct cursors cursors;
-    struct link keys[ORDER_BUCKETS]; /* resp_order.c */
-    uint64_t secret;                 /* so that nobody can choose keys of one bucket */
-    size_t multi_bytes;              /* that connections keep for EXEC */
-    struct buf line;                 /* a line as a request, within a call */
+    struct resp_keys keys;
+    size_t multi_bytes; /* that connections keep for EXEC */
+    struct buf line;    /* a line as a request, within a call */
     uint64_t commands;
     uint64_t last_id;
     uint64_t (*unix_ms)(void); /* NULL: nobody knows what time it is */

@@ -2,13 +2,24 @@
  *
  * Of the keys in a bucket that are one, the first is free, and if it is only read those behind it are, too,
  * up to the first that is written. */
+#include "base/mem.h"
 #include "front/resp_bundle.h"
 #include "front/resp_internal.h"
 
-#define ORDER_SHIFT        52                  /* leaves the highest bits, which depend on all */
+#define ORDER_BITS_MIN     12u
 #define ORDER_BUNDLE_BYTES (TXN_BYTES_MAX / 4) /* of requests in one log entry */
 
-_Static_assert(ORDER_BUCKETS == 1u << (64 - ORDER_SHIFT), "a hash tells the bucket");
+bool order_init(struct resp_keys *keys)
+{
+    *keys = (struct resp_keys){.bits = ORDER_BITS_MIN};
+    keys->buckets = mem_zalloc((size_t)1 << keys->bits, sizeof *keys->buckets);
+    return keys->buckets != NULL;
+}
+
+void order_fini(struct resp_keys *keys)
+{
+    mem_free(keys->buckets);
+}
 
 bool order_allows(const struct resp_order *order, const struct resp_turn *turn)
 {
@@ -29,12 +40,32 @@ static void order_count(struct resp_order *order, const struct resp_turn *turn, 
 static struct link *order_bucket(const struct resp_key *key)
 {
     const struct conn *c = key->ask->ask.conn;
-    struct resp_hall *hall = &c->door->resp;
-    struct link *bucket = &hall->keys[((key->hash ^ c->as.resp.id) * hall->secret) >> ORDER_SHIFT];
+    const struct resp_keys *keys = &c->door->resp.keys;
+    uint64_t mixed = (key->hash ^ c->as.resp.id) * keys->secret; /* its highest bits depend on all */
+    struct link *bucket = &keys->buckets[mixed >> (64 - keys->bits)];
     if (bucket->next == NULL) {
         list_init(bucket);
     }
     return bucket;
+}
+
+/* Twice as many buckets. The keys of one keep their order. Without memory it stays as it is, and is slower. */
+static void order_grow(struct resp_keys *keys)
+{
+    struct link *former = keys->buckets;
+    size_t count = (size_t)1 << keys->bits;
+    struct link *buckets = mem_zalloc(2 * count, sizeof *buckets);
+    if (buckets == NULL) {
+        return;
+    }
+    keys->buckets = buckets;
+    keys->bits++;
+    for (size_t i = 0; i < count; i++) {
+        for (struct link *item = list_pop(&former[i]); item != NULL; item = list_pop(&former[i])) {
+            list_push(order_bucket(CONTAINER(item, struct resp_key, link)), item);
+        }
+    }
+    mem_free(former);
 }
 
 /* The same key of the same connection, from item on, forwards or backwards; NULL: there is none. */
@@ -65,6 +96,11 @@ static void order_enter(struct resp_key *key)
 
 void order_begin(struct resp_ask *a)
 {
+    struct resp_keys *keys = &a->ask.conn->door->resp.keys;
+    keys->n += a->turn.keys;
+    if (keys->n > (size_t)2 << keys->bits) {
+        order_grow(keys);
+    }
     order_count(&a->ask.conn->as.resp.order, &a->turn, 1);
     a->turn.is_in = true;
     for (uint32_t i = 0; i < a->turn.keys; i++) {
@@ -156,6 +192,7 @@ void order_end(struct resp_ask *a)
         return;
     }
     a->turn.is_in = false;
+    c->door->resp.keys.n -= a->turn.keys;
     order_count(&c->as.resp.order, &a->turn, UINT32_MAX); /* one less */
     for (uint32_t i = 0; i < a->turn.keys; i++) {
         bool was_in = a->keys[i].link.next != NULL;

@@ -17,13 +17,25 @@
 #ifndef DKV_FRONT_RESP_ORDER_H
 #define DKV_FRONT_RESP_ORDER_H
 
+#include "base/ensure.h"
 #include "base/list.h"
 #include "base/slice.h"
 
 struct resp_ask;
 
 #define ORDER_KEYS_MAX 64u
-#define ORDER_BUCKETS  4096u /* of a node: each holds the keys of all connections that hash there */
+
+/* The keys of all connections of a node, by their hashes. It grows with them, and stays so. */
+struct resp_keys {
+    struct link *buckets; /* owned */
+    unsigned bits;        /* of a bucket's number */
+    size_t n;
+    uint64_t secret; /* odd; so that nobody can choose keys of one bucket */
+};
+
+/* False: no memory. */
+bool order_init(struct resp_keys *keys) MUST_CHECK;
+void order_fini(struct resp_keys *keys);
 
 /* A key that a command is about. */
 struct resp_key {

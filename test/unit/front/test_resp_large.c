@@ -55,6 +55,31 @@ static size_t check_large(size_t at, char name)
     return at + len + LARGE + 2;
 }
 
+/* The table of keys under way grows in the midst of it, and what waits there keeps its order. */
+START_TEST(many_keys_under_way_have_buckets_enough_and_keep_their_order)
+{
+    enum { ROUNDS = 300 };
+    struct buf text = {0};
+    struct buf want = {0};
+    unsigned bits = hall.door->resp.keys.bits;
+    for (unsigned i = 1; i <= ROUNDS; i++) {
+        buf_put_text(&text, "INCR n\r\nDEL");
+        for (unsigned k = 0; k < ORDER_KEYS_MAX; k++) {
+            buf_printf(&text, " {t}%u", i * ORDER_KEYS_MAX + k);
+        }
+        buf_put_text(&text, "\r\n");
+        buf_printf(&want, ":%u\r\n:0\r\n", i);
+    }
+    guest_send(&guest, buf_slice(&text));
+    hear_all();
+    ck_assert(slice_eq(buf_slice(&guest.heard), buf_slice(&want)));
+    ck_assert_uint_gt(hall.door->resp.keys.bits, bits);
+    ck_assert_uint_eq(hall.door->resp.keys.n, 0);
+    buf_fini(&text);
+    buf_fini(&want);
+}
+END_TEST
+
 /* Thousands of them may have sent something long once, and be idle since. */
 START_TEST(a_connection_at_rest_keeps_no_room_for_long_requests)
 {
@@ -179,6 +204,7 @@ Suite *resp_large_suite(void)
     TCase *t = tcase_create("resp_large");
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, setup, teardown);
+    tcase_add_test(t, many_keys_under_way_have_buckets_enough_and_keep_their_order);
     tcase_add_test(t, a_connection_at_rest_keeps_no_room_for_long_requests);
     tcase_add_test(t, values_beyond_one_answer_of_the_store_come_in_order);
     tcase_add_test(t, answers_that_have_no_room_are_made_when_there_is_some);
