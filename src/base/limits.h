@@ -75,7 +75,8 @@
     (6 * (KEY_BYTES_MAX + VALUE_BYTES_MAX) + 65536u) /* JSON may take six bytes for one */
 #define WEB_HELD_BYTES_MAX (64u << 20) /* bodies and answers of all connections; then only short ones */
 #define WEB_SHORT_BYTES    (16u << 10)
-#define WEB_IDLE_MS        60000u /* a connection that has had an answer may be silent for */
+#define GET_SHORT_BYTES    (16u << 10) /* a get of a longer value waits for its turn, as a page does */
+#define WEB_IDLE_MS        60000u      /* a connection that has had an answer may be silent for */
 
 /* settings file */
 #define CONF_FILE_BYTES_MAX (1u << 20)
@@ -85,7 +86,8 @@
 #define FRAME_BYTES_MAX       (2u << 20)
 #define APPEND_BYTES_MAX      (1u << 20) /* entries of one AppendEntries, at least one entry */
 #define APPEND_ENTRIES_MAX    4096u
-#define LINK_APPENDS_BYTES    (4u << 20)  /* entries on their way to a node: shard/node_flow.c */
+#define LINK_APPENDS_BYTES    (4u << 20) /* entries on their way to a node: shard/node_flow.c */
+#define LINK_READS_BYTES      (8u << 20) /* over it long reads of that node wait: entries alone never get there */
 #define LINK_QUEUE_BYTES_MAX  (64u << 20) /* over it bulk is dropped: answers, requests, snapshots */
 #define LINK_URGENT_BYTES_MAX (4u << 20)
 #define HANDSHAKE_MS          5000u

@@ -149,6 +149,17 @@ void keyed_serve(struct router_call *call, struct replica *replica)
     buf_fini(&body);
 }
 
+bool keyed_serve_short(struct router_call *call, struct replica *replica)
+{
+    struct reply reply = {.index = state_index(replica_state(replica))};
+    keyed_get(call, replica, &reply);
+    if (reply.value.len > GET_SHORT_BYTES) {
+        return false;
+    }
+    router_answer(call, &reply);
+    return true;
+}
+
 /* ---- routes ------------------------------------------------------------------------------------------- */
 
 void keyed_go(struct router_call *call)

@@ -14,4 +14,7 @@ void keyed_go(struct router_call *call);
 /* The state here may answer a read now, and its promise is made. */
 void keyed_serve(struct router_call *call, struct replica *replica);
 
+/* The same for a get, unless its value takes long to send. False: it does, and the call was not answered. */
+bool keyed_serve_short(struct router_call *call, struct replica *replica);
+
 #endif

@@ -153,10 +153,22 @@ static void reads_stray(struct router_call *call)
 
 /* ---- here --------------------------------------------------------------------------------------------- */
 
+/* The link to the node that asked has enough to do: in the end answers would be dropped. */
+static bool reads_link_is_busy(const struct router_call *call)
+{
+    return call->from != 0 &&
+           peers_backlog(node_peers(call->router->config.node), call->from) >= LINK_READS_BYTES;
+}
+
 /* Its turn has come. The state may have gone on since; but another replica, newly here, need not be as far.
  */
-static void reads_serve_many(struct router_call *call)
+static void reads_serve_long(struct router_call *call)
 {
+    if (reads_link_is_busy(call)) {
+        call->patience_ms = call->deadline_ms;
+        router_wait(call);
+        return;
+    }
     struct replica *replica = node_reader(call->router->config.node, call->shard);
     if (replica == NULL || state_index(replica_state(replica)) < call->read.index) {
         keyed_go(call);
@@ -170,17 +182,18 @@ static void reads_serve_many(struct router_call *call)
     }
 }
 
-/* The state here may answer. One key takes no time; a page, or many keys, waits for its turn. */
+/* The state here may answer. A short value takes no time; a long one, a page, or many keys wait for their turn. */
 static void reads_serve(struct router_call *call, struct replica *replica, enum consistency given)
 {
     if (call->request.op == OP_GET) {
         promise_make(call, replica, given);
-        keyed_serve(call, replica);
-    } else {
-        call->promise.given = given;
-        call->read.index = state_index(replica_state(replica));
-        router_take_turn(call, reads_serve_many);
+        if (keyed_serve_short(call, replica)) {
+            return;
+        }
     }
+    call->promise.given = given;
+    call->read.index = state_index(replica_state(replica));
+    router_take_turn(call, reads_serve_long);
 }
 
 /* A read in a session whose first wait is over: reads.h says why it may be confirmed instead. */

@@ -526,7 +526,6 @@ bool router_is_idle(const struct router *r)
 
 struct guest {
     struct router_call call;
-    uint32_t from;
     uint64_t id;
     size_t size; /* of its memory: a copy of the request is behind it */
 };
@@ -535,7 +534,7 @@ static void guest_done(struct router_call *call, const struct reply *reply)
 {
     struct guest *g = CONTAINER(call, struct guest, call);
     struct router *r = call->router;
-    node_answer(r->config.node, g->from, g->id, reply);
+    node_answer(r->config.node, call->from, g->id, reply);
     uint64_t us = node_clock_us(r->config.node) - call->asked_us;
     request_log_put(&r->log, call, &(struct request_told){&call->request, reply->err, us});
     spares_give(&r->guests, g, g->size);
@@ -549,7 +548,7 @@ void router_forwarded(struct router *r, uint32_t from, uint64_t id, struct slice
         return; /* the asker's deadline answers */
     }
     uint8_t *copy = (uint8_t *)(g + 1);
-    *g = (struct guest){.call = {.cb = guest_done}, .from = from, .id = id, .size = size};
+    *g = (struct guest){.call = {.cb = guest_done, .from = from}, .id = id, .size = size};
     memcpy(copy, body.data, body.len);
     dkv_err err = native_take_forward(slice_of(copy, body.len), &g->call.request);
     if (err != DKV_OK) {

@@ -42,6 +42,7 @@ struct router_call {
     enum proto proto;       /* in: of the door it came through, for the metrics */
 
     /* private */
+    uint32_t from; /* the node that passed it on; 0: none did */
     struct router *router;
     struct link link;
     void (*go)(struct router_call *call); /* makes an answer that takes long */

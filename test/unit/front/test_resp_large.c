@@ -198,6 +198,26 @@ START_TEST(a_whole_command_that_waits_for_a_slow_reader_is_no_slow_message)
 }
 END_TEST
 
+/* Together they are twice what a link between nodes holds. */
+START_TEST(large_values_from_another_node_come_one_after_the_other)
+{
+    enum { GETS = 2 * LINK_QUEUE_BYTES_MAX / LARGE };
+    struct world *w = running_large(4, 1);
+    uint32_t node = 1;
+    while (node_replica(w->hosts[node].node, 1) != NULL) {
+        node++;
+    }
+    hall_open(&hall, w, node);
+    guest_call(&guest, &hall);
+    put_large('a');
+    for (unsigned i = 0; i < GETS; i++) {
+        guest_command(&guest, "STRLEN a");
+    }
+    hear_all();
+    ck_assert_uint_eq(guest.heard.len, GETS * strlen(":900000\r\n"));
+}
+END_TEST
+
 Suite *resp_large_suite(void)
 {
     Suite *s = suite_create("resp_large");
@@ -210,6 +230,11 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, answers_that_have_no_room_are_made_when_there_is_some);
     tcase_add_test(t, who_sends_nothing_more_and_reads_late_hears_everything);
     tcase_add_test(t, a_whole_command_that_waits_for_a_slow_reader_is_no_slow_message);
+    suite_add_tcase(s, t);
+    t = tcase_create("elsewhere");
+    tcase_set_timeout(t, 60);
+    tcase_add_checked_fixture(t, NULL, teardown);
+    tcase_add_test(t, large_values_from_another_node_come_one_after_the_other);
     suite_add_tcase(s, t);
     return s;
 }
