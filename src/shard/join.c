@@ -80,9 +80,15 @@ bool join_hears(const struct join *j, const struct peer_identity *who)
 
 void join_answered(struct join *j, const struct peer_identity *who, bool knows_us)
 {
-    enum join_answer answer = !who->voting ? JOIN_NEW : knows_us ? JOIN_KNOWS_US : JOIN_STRANGER;
+    bool is_new = !who->voting && who->life == 1; /* one that replaces another shows that there is a past */
+    enum join_answer answer = is_new ? JOIN_NEW : who->voting && knows_us ? JOIN_KNOWS_US : JOIN_STRANGER;
     j->nodes[who->node].answer = answer;
     j->epoch = who->epoch > j->epoch ? who->epoch : j->epoch;
+}
+
+void join_refused(struct join *j, uint32_t node)
+{
+    j->nodes[node].answer = JOIN_KNOWS_ANOTHER;
 }
 
 void join_link(struct join *j, uint32_t node, bool up)
@@ -103,6 +109,9 @@ bool join_may_vote(const struct join *j)
         if (id == j->self || j->nodes[id].answer == JOIN_SILENT) {
             continue;
         }
+        if (j->nodes[id].answer == JOIN_KNOWS_ANOTHER) {
+            return false;
+        }
         answered++;
         stranger = stranger || (j->nodes[id].up && j->nodes[id].answer == JOIN_STRANGER);
     }
@@ -110,7 +119,7 @@ bool join_may_vote(const struct join *j)
         return false; /* the replicas this map names may be those of a former life */
     }
     if (answered == j->map->node_count) {
-        return true; /* one that knew another incarnation would have refused us */
+        return true;
     }
     return !stranger && answered > j->map->node_count / 2;
 }

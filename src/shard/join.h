@@ -7,11 +7,12 @@
  *
  *   a majority of all nodes (this one counted) has answered, and everyone who can be reached is new itself
  *   or knows this very incarnation;
- *   or every other node has answered, and none knows another one.
+ *   or every other node has answered;
+ *   and in either case none has said that it knows another one.
  *
  * A node that votes does not record the incarnation of one that does not vote yet (else asking twice would be
  * proof). Nor does one that is to replace another: it knows nobody yet, and would take an empty directory that
- * the others refuse for the node of that name, and refuse the real one.
+ * the others refuse for the node of that name, and refuse the real one. Nor does it count as new.
  *
  * The same holds for a directory that has lost some of what it had: an older copy put back, or a disk that
  * did not keep what it had synced. A leader sees it when the replica rejects what it has acknowledged; then
@@ -38,7 +39,7 @@
 #include "peer/peers.h"
 #include "topo/map.h"
 
-enum join_answer { JOIN_SILENT, JOIN_NEW, JOIN_KNOWS_US, JOIN_STRANGER };
+enum join_answer { JOIN_SILENT, JOIN_NEW, JOIN_KNOWS_US, JOIN_STRANGER, JOIN_KNOWS_ANOTHER };
 
 struct join {
     const struct map *map; /* the current one; borrowed */
@@ -88,6 +89,7 @@ bool join_hears(const struct join *j, const struct peer_identity *who);
 
 /* Our hello was answered by who; knows_us: it had our incarnation on record. */
 void join_answered(struct join *j, const struct peer_identity *who, bool knows_us);
+void join_refused(struct join *j, uint32_t node); /* instead: it knows another directory of this node */
 void join_link(struct join *j, uint32_t node, bool up);
 
 /* Is this directory's life over? Then the process must end. */

@@ -243,6 +243,9 @@ static void node_on_refusal(struct node *n, uint32_t node, const struct peer_ans
         node_fatal(n, FATAL_LOCKED, &why);
         return;
     }
+    if (locked) {
+        join_refused(&n->join, node);
+    }
     log_warn("event=refused_by node=%s epoch=%llu reason=\"%.*s\"", map_node(map, node)->name,
              (unsigned long long)a->who->epoch, (int)a->detail.len, (const char *)a->detail.data);
 }

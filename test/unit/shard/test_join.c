@@ -221,6 +221,15 @@ START_TEST(a_directory_that_replaces_another_records_only_those_who_vote)
     ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
     ck_assert(!join_hears(&j, &empty));
     ck_assert_int_eq(join_judge(&j, &real), JOIN_RECORD);
+    struct peer_identity replacing = node(map, 1, 9, false);
+    replacing.life = 2;
+    join_init(&j, map, 2); /* and the empty one does not come to vote by its word */
+    join_link(&j, 1, true);
+    join_answered(&j, &replacing, false);
+    ck_assert(!join_may_vote(&j));
+    join_refused(&j, 3); /* nor in a moment without a link, between two refusals */
+    join_link(&j, 1, false);
+    ck_assert(!join_may_vote(&j));
     map_free(map);
 }
 END_TEST
