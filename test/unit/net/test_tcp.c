@@ -708,9 +708,13 @@ START_TEST(without_descriptors_callers_wait_and_the_loop_rests)
 }
 END_TEST
 
-static void stop_net(void *ctx)
+/* ctx: the caller's descriptor. */
+static void stop_when_answered(void *ctx)
 {
-    net_stop(ctx);
+    char byte;
+    if (server.stream != NULL || recv(*(const int *)ctx, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0) {
+        net_stop(net);
+    }
 }
 
 START_TEST(the_last_descriptors_are_not_for_callers)
@@ -723,13 +727,11 @@ START_TEST(the_last_descriptors_are_not_for_callers)
     int first_free = dup(caller);
     close(first_free);
     allow_descriptors((rlim_t)first_free + NET_FILES_SPARED);
-    struct net_timer *end = net_timer_new(net, stop_net, net);
-    net_timer_set(end, net_now_ms(net) + 10);
+    net_on_turn(net, stop_when_answered, &caller);
     net_run(net);
     allow_descriptors(old_limit);
     ck_assert_ptr_null(server.stream);
     ck_assert_int_eq(recv(caller, &byte, 1, 0), 0);
-    net_timer_close(end);
     close(caller);
 }
 END_TEST
