@@ -351,6 +351,20 @@ static void recover_warn_of_doubts(const struct recover *r)
     }
 }
 
+/* Has any directory a log whose snapshot cannot be read? */
+static bool recover_lacks_snapshots(const struct recover *r)
+{
+    for (uint32_t shard = 0; shard < r->plan.map->shard_count; shard++) {
+        for (size_t i = 0; i < r->plan.n; i++) {
+            enum plan_use use;
+            if (plan_use(&r->plan, shard, i, &use) && use == PLAN_BROKEN) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* The verdict, on stderr whatever --output says. Returns the exit code. */
 static int recover_conclude(const struct recover *r)
 {
@@ -381,9 +395,10 @@ static int recover_conclude(const struct recover *r)
         buf_fini(&ids);
     }
     if (gone == 0 && unknown == 0 && r->plan.shards[META_GROUP].loss == PLAN_NONE) {
-        out_note(
-            r->ctl,
-            "nothing is lost: every shard has a majority here, so these nodes can serve without recovery");
+        out_note(r->ctl, "nothing is lost: every shard has a majority here, %s",
+                 recover_lacks_snapshots(r)
+                     ? "but a node that lacks a snapshot does not start: if too few do, go on with --apply"
+                     : "so these nodes can serve without recovery");
     }
     return gone + unknown == 0 ? 0 : CTL_EXIT_CHECK;
 }

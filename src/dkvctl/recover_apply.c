@@ -23,6 +23,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -85,15 +87,18 @@ static int apply_plan(struct apply *a)
 
 /* ---- folders ------------------------------------------------------------------------------------------ */
 
-/* FOLDER, without slashes at its end, then SUFFIX, with a NUL. */
+/* FOLDER, without slashes at its end, then SUFFIX, with a NUL. Behind "." or ".." that would be inside of it,
+ * and go with it: so one that ends with a dot is resolved. */
 static const char *apply_path(const char *folder, const char *suffix, struct buf *out)
 {
     size_t len = strlen(folder);
     while (len > 1 && folder[len - 1] == '/') {
         len--;
     }
+    char real[PATH_MAX];
+    bool resolved = len > 0 && folder[len - 1] == '.' && realpath(folder, real) != NULL;
     buf_reset(out);
-    buf_put(out, slice_of(folder, len));
+    buf_put(out, resolved ? slice_str(real) : slice_of(folder, len));
     buf_put_text(out, suffix);
     buf_put_u8(out, 0);
     return buf_ok(out) ? (const char *)out->data : NULL;

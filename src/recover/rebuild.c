@@ -46,6 +46,29 @@ uint32_t rebuild_replicas(const struct plan *p)
     return had < most ? had : most;
 }
 
+/* NULL: the shard has none. */
+static const struct found_log *rebuild_log(const struct plan *p, uint32_t shard)
+{
+    return p->shards[shard].loss == PLAN_ALL ? NULL : &p->at[p->shards[shard].from].logs[shard];
+}
+
+/* Of the snapshot that the shard begins with. How far one without a log was, the others tell best. */
+static struct journal_mark rebuild_mark(const struct plan *p, uint32_t shard)
+{
+    const struct found_log *log = rebuild_log(p, shard);
+    struct journal_mark mark = {.term = 1, .anew = true};
+    if (log != NULL) {
+        mark.index = log->last;
+        mark.term = log->term;
+    }
+    for (uint32_t i = META_GROUP + 1; log == NULL && i < p->map->shard_count; i++) {
+        const struct found_log *other = rebuild_log(p, i);
+        mark.index = other != NULL && other->last > mark.index ? other->last : mark.index;
+    }
+    mark.index += p->shards[shard].loss == PLAN_NONE ? 0 : REBUILD_GAP;
+    return mark;
+}
+
 /* ---- the chosen logs of one directory ----------------------------------------------------------------- */
 
 struct rebuild_logs {
@@ -112,8 +135,7 @@ static dkv_err rebuild_apply(struct state *state, uint64_t index, const struct e
 static dkv_err rebuild_state(const struct rebuild *r, uint32_t shard, const struct saved *s,
                              struct image *out)
 {
-    const struct plan_shard *chosen = &r->plan->shards[shard];
-    const struct found_log *log = &r->plan->at[chosen->from].logs[shard];
+    const struct found_log *log = rebuild_log(r->plan, shard);
     dkv_err err = saved_check(s);
     if (err == DKV_OK) {
         err = rebuild_begin(r, shard, s, out);
@@ -171,14 +193,17 @@ static dkv_err rebuild_write(const struct rebuild *r, uint32_t shard, struct sta
 {
     struct buf members = {0};
     const struct map_shard *to = map_shard(r->map, shard);
-    const struct plan_shard *chosen = &r->plan->shards[shard];
+    struct journal_mark mark = rebuild_mark(r->plan, shard);
+    if (mark.index > state_index(state)) {
+        state_skip(state, mark.index);
+    }
     struct state_view *view = state_view_open(state);
     rebuild_put_members(to, &members);
     struct snapshot_head head = {
         .cluster = r->map->cluster,
         .group = shard,
         .index = state_index(state),
-        .term = r->plan->at[chosen->from].logs[shard].term,
+        .term = mark.term,
         .log_time = state_log_time(state),
         .conf_index = state_index(state),
         .members = buf_slice(&members),
@@ -230,6 +255,23 @@ static dkv_err rebuild_directory(const struct rebuild *r, size_t directory, stru
     return err;
 }
 
+/* All shards without a log. */
+static dkv_err rebuild_empty(const struct rebuild *r, struct buf *why)
+{
+    dkv_err err = DKV_OK;
+    for (uint32_t i = META_GROUP + 1; err == DKV_OK && i < r->map->shard_count; i++) {
+        struct image image = {0};
+        if (rebuild_log(r->plan, i) == NULL) {
+            err = image_new(&image, i, r->ring, r->map) ? rebuild_write(r, i, image.state) : DKV_NO_MEMORY;
+        }
+        image_free(&image);
+        if (err != DKV_OK) {
+            buf_printf(why, "shard %" PRIu32 ": %s", i, err_text(err));
+        }
+    }
+    return err;
+}
+
 dkv_err rebuild_files(const struct rebuild *r, struct buf *why)
 {
     for (uint32_t i = 0; i < r->map->node_count; i++) {
@@ -245,7 +287,7 @@ dkv_err rebuild_files(const struct rebuild *r, struct buf *why)
             return err;
         }
     }
-    return DKV_OK;
+    return rebuild_empty(r, why);
 }
 
 void rebuild_put_journal(const struct rebuild *r, uint32_t node, struct journal *j)
@@ -257,13 +299,10 @@ void rebuild_put_journal(const struct rebuild *r, uint32_t node, struct journal 
         }
     }
     for (uint32_t i = META_GROUP + 1; i < r->map->shard_count; i++) {
-        const struct plan_shard *chosen = &r->plan->shards[i];
-        if (chosen->loss == PLAN_ALL || map_replica_on(map_shard(r->map, i), node) == NULL) {
-            continue;
+        if (map_replica_on(map_shard(r->map, i), node) != NULL) {
+            struct journal_mark mark = rebuild_mark(r->plan, i);
+            (void)journal_put_vote(j, i, mark.term, 0);
+            (void)journal_put_mark(j, i, &mark);
         }
-        const struct found_log *log = &r->plan->at[chosen->from].logs[i];
-        struct journal_mark mark = {.index = log->last, .term = log->term, .anew = true};
-        (void)journal_put_vote(j, i, log->term, 0);
-        (void)journal_put_mark(j, i, &mark);
     }
 }

@@ -65,6 +65,8 @@ fill
 recover_and_start n2
 has_all "one of three"
 expect_out OK ctl put after recovery
+expect 0 ctl lock after -- sh -c 'echo "$DKV_FENCE"'
+((OUT > 1 << 32)) || fail "the token $OUT may have been given out by the nodes that are missing"
 say "one node of three is left: as a cluster of one it has every write and takes new ones"
 
 # It dials the nodes of the old cluster; the one that is there is of the new.
@@ -78,7 +80,7 @@ expect_out recovery ctl_at n2 get after
 node_kill n3
 say "an old member that comes back is refused, and what is put there changes nothing"
 cluster_kill_all
-expect 0 "$BIN/dkvctl" recover --apply --yes -o json "$DIR/n2"
+expect 0 env -C "$DIR/n2" "$BIN/dkvctl" recover --apply --yes -o json .
 made=$(tail -n 1 <<<"$OUT")
 [[ $(json_field initial_cluster <<<"$made") == "n2=$(peer_of n2)" && $(json_field shards <<<"$made") == "$SHARDS" &&
     $(json_field directory <<<"$made") == "$DIR/n2.recovered" && -d $DIR/n2.recovered ]] || fail "made: $made"
@@ -130,6 +132,8 @@ for ((s = 1; s <= SHARDS; s++)); do
     else
         gone=$((gone + 1))
         expect 3 ctl get "${KEY_OF[$s]}"
+        expect 0 ctl -o json put "${KEY_OF[$s]}" first
+        (($(json_field id <<<"$OUT") > 1 << 32)) || fail "shard $s gives out old ids again: $OUT"
     fi
     expect_out OK ctl put "${KEY_OF[$s]}" again
     expect_out again ctl get "${KEY_OF[$s]}"

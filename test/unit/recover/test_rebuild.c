@@ -214,8 +214,10 @@ START_TEST(the_state_of_the_whole_log_is_the_new_clusters_snapshot)
     struct snapshot_source from = {.disk = targets[seat() - 1],
                                    .ring = ring,
                                    .cluster = new_map->cluster,
-                                   .id = {.group = SHARD, .index = LAST, .term = 3}};
+                                   .id = {.group = SHARD, .index = LAST + REBUILD_GAP, .term = 3}};
+    ck_assert_int_eq(plan.shards[SHARD].loss, PLAN_UNKNOWN);
     ck_assert_int_eq(snapshot_load(&from, &loaded), DKV_OK);
+    state_skip(twin, LAST + REBUILD_GAP);
     ck_assert_uint_gt(state_keys(twin), 3);
     ck_assert_uint_eq(state_hash(loaded.image.state), state_hash(twin));
     ck_assert_uint_eq(image_log_time(&loaded.image), state_log_time(twin));
@@ -245,7 +247,7 @@ START_TEST(the_new_directories_are_those_of_members_that_vote)
         ck_assert_uint_eq(made.node, node);
         ck_assert_uint_eq(made.life, 1);
         ck_assert_uint_eq(made.map->epoch, 1);
-        ck_assert_uint_eq(made.logs[SHARD].last, node == seat() ? LAST : 0);
+        ck_assert_uint_eq(made.logs[SHARD].last, node == seat() ? LAST + REBUILD_GAP : 0);
         ck_assert_uint_eq(made.logs[SHARD].term, node == seat() ? 3 : 0);
         ck_assert_int_eq(made.logs[SHARD].usable, DKV_OK);
         ck_assert_uint_eq(made.logs[META_GROUP].last, 0); /* its first leader writes the map */
@@ -254,15 +256,15 @@ START_TEST(the_new_directories_are_those_of_members_that_vote)
 }
 END_TEST
 
-START_TEST(a_shard_without_a_log_begins_empty)
+START_TEST(a_shard_without_a_log_begins_far_behind_what_it_had)
 {
     char name[SNAPFILE_NAME_BYTES];
-    struct snapfile_id id = {.group = SHARD, .index = LAST, .term = 3};
+    struct snapfile_id id = {.group = SHARD, .index = REBUILD_GAP, .term = 1};
     make_old(false);
     ck_assert_int_eq(plan.shards[SHARD].loss, PLAN_ALL);
     ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_OK);
     snapfile_name(&id, name);
-    ck_assert_ptr_null(memdisk_get(new_files[seat() - 1], name).data);
+    ck_assert_ptr_nonnull(memdisk_get(new_files[seat() - 1], name).data);
     ck_assert_ptr_nonnull(memdisk_get(new_files[seat() - 1], "map").data);
 }
 END_TEST
@@ -305,7 +307,7 @@ Suite *rebuild_suite(void)
     tcase_add_loop_test(c, the_state_of_the_whole_log_is_the_new_clusters_snapshot, 0,
                         sizeof snapshots / sizeof snapshots[0]);
     tcase_add_test(c, the_new_directories_are_those_of_members_that_vote);
-    tcase_add_test(c, a_shard_without_a_log_begins_empty);
+    tcase_add_test(c, a_shard_without_a_log_begins_far_behind_what_it_had);
     tcase_add_test(c, the_nodes_that_go_on_are_named_and_so_are_their_replicas);
     tcase_add_test(c, a_disk_that_fails_at_any_call_is_told);
     suite_add_tcase(s, c);
