@@ -145,8 +145,13 @@ int cmd_delete(struct ctl *ctl, int argc, char **argv)
          .kind = ARG_TEXT,
          .value = "P",
          .help = "all keys that begin so, batch by batch; not at one moment",
-         .text = &d.prefix},
-        {.name = "yes", .kind = ARG_SWITCH, .help = "with --prefix: it is meant", .on = &d.yes},
+         .text = &d.prefix,
+         .no_env = true},
+        {.name = "yes",
+         .kind = ARG_SWITCH,
+         .help = "with --prefix: it is meant",
+         .on = &d.yes,
+         .no_env = true},
     };
     data_terms_rows(&d.terms, rows + 3);
     struct arg_input in = {.argc = argc, .argv = argv};

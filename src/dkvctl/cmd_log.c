@@ -144,6 +144,17 @@ static const char *dump_operation(const struct entry *e, struct command *command
     return "UNKNOWN";
 }
 
+/* What decides whether it takes effect, and for how long. */
+static void dump_set_terms(struct json *root, const struct command *c)
+{
+    if (c->condition != CONDITION_NONE || c->fence.len > 0) {
+        json_set(root, "conditional", json_new_bool(true));
+    }
+    if (c->ttl_ms != TTL_NONE && c->ttl_ms != TTL_KEEP) {
+        json_set(root, "ttl_ms", json_new_number(c->ttl_ms));
+    }
+}
+
 static void dump_print(const struct dump_group *g, uint32_t group, uint64_t index, const struct entry *e)
 {
     struct command command;
@@ -160,6 +171,7 @@ static void dump_print(const struct dump_group *g, uint32_t group, uint64_t inde
     if (command.op == COMMAND_INCR) {
         json_set(root, "delta", json_new_signed(command.delta));
     }
+    dump_set_terms(root, &command);
     json_set(root, "shard", json_new_number(group));
     json_set(root, "term", json_new_number(e->term));
     json_set(root, "committed", json_new_bool(index <= g->committed));

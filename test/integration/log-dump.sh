@@ -11,10 +11,12 @@ done
 expect_out OK ctl put key5 myvalue
 expect_out 1 ctl delete key1
 printf '\xff\xfe' | expect_out OK ctl put bytes
+expect 4 ctl put key5 never --if-absent
 shard=$(shard_of key5)
 expect_out -4 ctl incr number -- -4
 expect_out OK ctl touch number --ttl 1h
 printf 'then\nget key2\n' | expect 0 ctl txn
+DKVCTL_YES=1 expect 2 ctl delete --prefix number
 expect_out 1 ctl delete --prefix number --yes
 
 expect 1 "$BIN/dkvctl" log dump "$DIR/n1"
@@ -31,7 +33,8 @@ has '^\{"id":[0-9]+,"operation":"DELETE","key":"key1","shard":[0-9]+,"term":[0-9
 has '"key":"bytes","value":\{"base64":"//4="\}'
 has '"operation":"BARRIER","shard":0,'
 has '"operation":"INCR","key":"number","delta":-4,'
-has '"operation":"TOUCH","key":"number",'
+has '"operation":"TOUCH","key":"number","ttl_ms":3600000,'
+has '"operation":"SET","key":"key5","value":"never","conditional":true,'
 has '"operation":"TXN","value":'
 has '"operation":"DELETE_PREFIX","key":"number",'
 [[ $(grep -c '"key":"key5"' "$DIR/dump") == 2 ]] || fail "key5 was set twice"
