@@ -22,7 +22,10 @@ static void pieces_on_read(struct snapshot_read *op, dkv_err err)
 static void pieces_wait(struct router_call *call)
 {
     struct node *n = router_node(call->router);
-    struct reply reply = {.more = true, .count = node_snapshot_bytes(n)};
+    const struct replica *replica = node_replica(n, call->shard);
+    uint64_t applied = replica == NULL ? 0 : replica_status(replica)->applied;
+    bool behind = applied < call->request.at_least; /* then snapshots of other shards bring it no nearer */
+    struct reply reply = {.more = true, .count = behind ? applied : node_snapshot_bytes(n)};
     uint64_t waited_ms = (node_clock_us(n) - call->asked_us) / 1000;
     if (waited_ms < PIECES_WAIT_MS && router_now(call->router) < call->patience_ms) {
         router_wait(call);

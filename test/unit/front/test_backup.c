@@ -216,6 +216,7 @@ START_TEST(a_snapshot_is_taken_only_when_none_is_new_enough)
     q.at_least = a.reply.index + 1; /* nothing is there yet that could be in it */
     ask(w, 2, &q, &a);
     ck_assert(a.reply.err == DKV_OK && a.reply.more);
+    ck_assert_uint_eq(a.reply.count, q.at_least - 1); /* what has to rise */
     world_free(w);
 }
 END_TEST
