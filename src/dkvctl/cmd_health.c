@@ -127,6 +127,14 @@ static bool health_ask_shard(struct health *h, const struct shard_view *v)
             buf_put(&reason, v->checks[i].node);
         }
     }
+    size_t voters = 0;
+    for (size_t i = 0; i < v->member_count; i++) {
+        voters += v->members[i].node.len > 0 && slice_eq(v->members[i].role, slice_str("voter"));
+    }
+    if (reason.len == 0 && voters < v->replica_count) {
+        buf_printf(&reason, "only %zu of shard %" PRIu64 "'s %zu replicas vote", voters, v->id,
+                   v->replica_count);
+    }
     bool ok = reason.len == 0;
     if (!ok) {
         health_refuse(h, buf_slice(&reason));

@@ -132,6 +132,15 @@ static void info_voting(const struct router *r, struct buf *reason)
     }
 }
 
+/* Who restarts nodes in turn must not go on to the next one yet. */
+static void info_filled(const struct router *r, struct buf *reason)
+{
+    uint32_t shard = 0;
+    if (node_is_filling(router_node(r), &shard)) {
+        buf_printf(reason, "shard %u is still being filled here, and has no vote", shard);
+    }
+}
+
 static void info_quorum(const struct router *r, struct buf *reason)
 {
     struct node *n = router_node(r);
@@ -178,7 +187,7 @@ static const struct {
 } info_checks[] = {
     {"disk", false, info_disk},      {"memory", false, admit_look_at_memory}, {"voting", true, info_voting},
     {"states", false, info_drift},   {"quorum", true, info_quorum},           {"leaders", true, info_leaders},
-    {"leaving", true, info_leaving},
+    {"leaving", true, info_leaving}, {"filled", false, info_filled},
 };
 
 bool info_check(const struct router *r, unsigned i, struct info_check *out)

@@ -476,6 +476,17 @@ bool node_is_voting(const struct node *n)
     return n->state == NODE_VOTING;
 }
 
+bool node_is_filling(const struct node *n, uint32_t *shard)
+{
+    for (uint32_t i = 0; n->join.life > 1 && i < n->seat_count; i++) {
+        if (n->seats[i].moves_in) {
+            *shard = n->seats[i].shard;
+            return true;
+        }
+    }
+    return false;
+}
+
 struct replica *node_replica(struct node *n, uint32_t shard)
 {
     const struct seat *seat = node_seat(n, shard);

@@ -186,6 +186,9 @@ const char *node_client(const struct node *n,
                         uint32_t id);                     /* advertised client address; empty: not heard of */
 const char *node_http(const struct node *n, uint32_t id); /* the same of HTTP */
 bool node_is_voting(const struct node *n);
+
+/* Is there a replica here that is still being filled, and has no vote yet? Then its shard. */
+bool node_is_filling(const struct node *n, uint32_t *shard);
 struct replica *node_replica(struct node *n, uint32_t shard); /* NULL: none here, or not started yet */
 struct peers *node_peers(struct node *n);
 

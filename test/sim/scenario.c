@@ -50,7 +50,7 @@
  *   status                 every node: up, level of its program, level and epoch of its map
  *   installed NODE         has it taken a snapshot over from another node since its start?
  *   log SHARD at NODE      does that replica's log still begin with its first entry?
- *   disk NODE              what does that node's health say of disks?
+ *   health NODE            is it healthy, or why not? disk NODE: what does that say of disks?
  *   journal NODE           does it let go of what snapshots stand for?
  *
  * A NODE is n1, n2, ..., or @S for the leader of shard S, or %S for the first of its followers, so that a

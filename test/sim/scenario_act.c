@@ -584,6 +584,7 @@ static const struct {
     {"log", scenario_act_show},
     {"doubt", scenario_act_show},
     {"disk", scenario_act_show},
+    {"health", scenario_act_show},
     {"journal", scenario_act_show},
     {"commands", scenario_act_show},
 };

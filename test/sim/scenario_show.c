@@ -1,4 +1,5 @@
 /* scenario_show.c - commands that let time go by, and those that say what there is. */
+#include "front/info.h"
 #include "shard/drift.h"
 #include "shard/snapshots_internal.h"
 #include "sim/oracle.h"
@@ -196,6 +197,21 @@ static void act_disk(struct scenario *s, uint32_t node)
     buf_fini(&words);
 }
 
+/* The first check of its health that fails. */
+static void act_health(struct scenario *s, uint32_t node)
+{
+    struct info_check check = {0};
+    const struct host *h = node == 0 ? NULL : &s->sim.world->hosts[node];
+    if (h == NULL || !h->up) {
+        scenario_say(s, "that node is down");
+        return;
+    }
+    for (unsigned i = 0; check.reason.len == 0 && info_check(h->router, i, &check); i++) {
+    }
+    scenario_say(s, "%s", check.reason.len == 0 ? "healthy" : buf_text(&check.reason));
+    buf_fini(&check.reason);
+}
+
 /* A journal that lets go of nothing grows with every write. */
 static void act_journal(struct scenario *s, uint32_t node)
 {
@@ -226,6 +242,8 @@ bool scenario_act_show(struct scenario *s, char **words, size_t n)
     }
     if (strcmp(words[0], "disk") == 0) {
         act_disk(s, scenario_node(s, words[1]));
+    } else if (strcmp(words[0], "health") == 0) {
+        act_health(s, scenario_node(s, words[1]));
     } else if (strcmp(words[0], "journal") == 0) {
         act_journal(s, scenario_node(s, words[1]));
     } else if (strcmp(words[0], "doubt") == 0) {
