@@ -86,8 +86,8 @@
 #define FRAME_BYTES_MAX       (2u << 20)
 #define APPEND_BYTES_MAX      (1u << 20) /* entries of one AppendEntries, at least one entry */
 #define APPEND_ENTRIES_MAX    4096u
-#define LINK_APPENDS_BYTES    (4u << 20) /* entries on their way to a node: shard/node_flow.c */
-#define LINK_READS_BYTES      (8u << 20) /* over it long reads of that node wait: entries alone never get there */
+#define LINK_APPENDS_BYTES    (4u << 20)  /* entries on their way to a node: shard/node_flow.c */
+#define LINK_READS_BYTES      (8u << 20)  /* over it long reads of that node wait; appends stay below */
 #define LINK_QUEUE_BYTES_MAX  (64u << 20) /* over it bulk is dropped: answers, requests, snapshots */
 #define LINK_URGENT_BYTES_MAX (4u << 20)
 #define HANDSHAKE_MS          5000u

@@ -182,7 +182,7 @@ static void reads_serve_long(struct router_call *call)
     }
 }
 
-/* The state here may answer. A short value takes no time; a long one, a page, or many keys wait for their turn. */
+/* The state here may answer. A short value takes no time; a long one, a page or many keys take turns. */
 static void reads_serve(struct router_call *call, struct replica *replica, enum consistency given)
 {
     if (call->request.op == OP_GET) {

@@ -49,7 +49,7 @@ static struct link *order_bucket(const struct resp_key *key)
     return bucket;
 }
 
-/* Twice as many buckets. The keys of one keep their order. Without memory it stays as it is, and is slower. */
+/* Twice as many buckets. The keys of one keep their order. Without memory it stays as it is. */
 static void order_grow(struct resp_keys *keys)
 {
     struct link *former = keys->buckets;

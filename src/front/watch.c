@@ -341,8 +341,8 @@ static void watch_check_place(struct watch_part *part, struct replica *replica)
     }
 }
 
-/* What a shard with a place has; or wait for it, here or elsewhere. Not while others start: the answer then is
- * a cursor alone. */
+/* What a shard with a place has; or wait for it, here or elsewhere. Not while others start: the answer then
+ * is a cursor alone. */
 static void watch_part_look(struct watch_part *part)
 {
     struct watch *w = part->watch;

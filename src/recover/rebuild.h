@@ -2,10 +2,11 @@
  *
  * The new cluster begins with the first map that its nodes compute from --initial-cluster, like any other.
  * Each of its replicas begins with a snapshot: the chosen log's state after its last entry, committed or not.
- * The snapshot keeps index and term, so that ids of records and tokens of locks go on rising; where entries may
- * be lost its index is far behind all of them, so that none is given out twice. A shard without a log begins
- * empty, and so does the meta group, whose first leader writes the first map. The cluster id is another one,
- * and stands in the journal, the map and every snapshot: no old node or file is taken for one of the new.
+ * The snapshot keeps index and term, so that ids of records and tokens of locks go on rising; where entries
+ * may be lost its index is far behind all of them, so that none is given out twice. A shard without a log
+ * begins empty, and so does the meta group, whose first leader writes the first map. The cluster id is
+ * another one, and stands in the journal, the map and every snapshot: no old node or file is taken for one of
+ * the new.
  *
  * Blocks, but for the journal, which is the caller's to open and close. */
 #ifndef DKV_RECOVER_REBUILD_H

@@ -11,8 +11,8 @@
  *   and in either case none has said that it knows another one.
  *
  * A node that votes does not record the incarnation of one that does not vote yet (else asking twice would be
- * proof). Nor does one that is to replace another: it knows nobody yet, and would take an empty directory that
- * the others refuse for the node of that name, and refuse the real one. Nor does it count as new.
+ * proof). Nor does one that is to replace another: it knows nobody yet, and would take an empty directory
+ * that the others refuse for the node of that name, and refuse the real one. Nor does it count as new.
  *
  * The same holds for a directory that has lost some of what it had: an older copy put back, or a disk that
  * did not keep what it had synced. A leader sees it when the replica rejects what it has acknowledged; then

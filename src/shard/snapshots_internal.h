@@ -23,8 +23,7 @@ struct snapshot_marked {
     struct snapshot_words words;
     uint64_t memory; /* image_memory() when it was taken, loaded or installed */
     uint64_t given;  /* a bit for each node, by its number modulo 64, that was sent its last piece */
-    bool
-        suspect; /* it could not be read, or was asked for again: to be written anew, if nothing else is new */
+    bool suspect;    /* it could not be read, or was asked for again: it may be written once more */
 };
 
 /* ---- taking (snapshot_take.c) ------------------------------------------------------------------------- */

@@ -11,7 +11,7 @@ done
 expect_out OK ctl put key5 myvalue
 expect_out 1 ctl delete key1
 printf '\xff\xfe' | expect_out OK ctl put bytes
-expect 4 ctl put key5 never --if-absent
+expect 4 ctl put key4 never --if-absent
 shard=$(shard_of key5)
 expect_out -4 ctl incr number -- -4
 expect_out OK ctl touch number --ttl 1h
@@ -34,7 +34,7 @@ has '"key":"bytes","value":\{"base64":"//4="\}'
 has '"operation":"BARRIER","shard":0,'
 has '"operation":"INCR","key":"number","delta":-4,'
 has '"operation":"TOUCH","key":"number","ttl_ms":3600000,'
-has '"operation":"SET","key":"key5","value":"never","conditional":true,'
+has '"operation":"SET","key":"key4","value":"never","conditional":true,'
 has '"operation":"TXN","value":'
 has '"operation":"DELETE_PREFIX","key":"number",'
 [[ $(grep -c '"key":"key5"' "$DIR/dump") == 2 ]] || fail "key5 was set twice"

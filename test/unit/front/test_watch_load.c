@@ -1,5 +1,5 @@
-/* test_watch_load.c - watches that are many, far behind, or beside many writes that they do not want: each gets
- * what is his, and nobody else has to wait for it. */
+/* test_watch_load.c - watches that are many, far behind, or beside many writes that they do not want: each
+ * gets what is his, and nobody else has to wait for it. */
 #include "base/limits.h"
 #include "base/mem.h"
 #include "front/router_internal.h"
