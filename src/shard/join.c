@@ -65,7 +65,9 @@ enum join_verdict join_judge(const struct join *j, const struct peer_identity *w
     if (join_is_recorded(j, who->node, who->incarnation) && j->nodes[who->node].life >= life) {
         return JOIN_WELCOME;
     }
-    bool founds = !j->voting && map_node(j->map, j->self)->life == 1;
+    bool is_behind =
+        j->epoch > j->map->epoch || who->epoch > j->map->epoch; /* it may be a replacement, then */
+    bool founds = !j->voting && !is_behind && map_node(j->map, j->self)->life == 1;
     return who->voting || founds ? JOIN_RECORD : JOIN_WELCOME;
 }
 

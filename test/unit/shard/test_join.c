@@ -214,10 +214,15 @@ START_TEST(a_directory_that_replaces_another_records_only_those_who_vote)
 {
     struct map *map = three_nodes();
     struct join j;
-    map->nodes[0].life = 2;
     join_init(&j, map, 1);
     struct peer_identity empty = node(map, 2, 8, false);
     struct peer_identity real = node(map, 2, 7, true);
+    struct peer_identity third = node(map, 3, 6, true);
+    third.epoch = 2;
+    join_answered(&j, &third, false); /* its map is on the way */
+    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
+    map->nodes[0].life = 2;
+    join_init(&j, map, 1);
     ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
     ck_assert(!join_hears(&j, &empty));
     ck_assert_int_eq(join_judge(&j, &real), JOIN_RECORD);
