@@ -52,7 +52,8 @@ static const struct found_log *rebuild_log(const struct plan *p, uint32_t shard)
     return p->shards[shard].loss == PLAN_ALL ? NULL : &p->at[p->shards[shard].from].logs[shard];
 }
 
-/* Of the snapshot that the shard begins with. How far one without a log was, the others tell best. */
+/* Of the snapshot that the shard begins with. How far one without a log was, the others tell best: so all
+ * leave the gap if one does, for the next recovery. */
 static struct journal_mark rebuild_mark(const struct plan *p, uint32_t shard)
 {
     const struct found_log *log = rebuild_log(p, shard);
@@ -65,7 +66,7 @@ static struct journal_mark rebuild_mark(const struct plan *p, uint32_t shard)
         const struct found_log *other = rebuild_log(p, i);
         mark.index = other != NULL && other->last > mark.index ? other->last : mark.index;
     }
-    mark.index += p->shards[shard].loss == PLAN_NONE ? 0 : REBUILD_GAP;
+    mark.index += plan_count(p, PLAN_NONE) == p->map->shard_count - 1 ? 0 : REBUILD_GAP;
     return mark;
 }
 
