@@ -108,9 +108,10 @@ struct dkv_options {
  * call. DKV_BAD_REQUEST: the text or the options; DKV_NO_MEMORY. *db is NULL then. */
 dkv_err dkv_open(struct dkv **db, const char *endpoints, const struct dkv_options *options);
 
-/* End all calls with DKV_CANCELED and free the client; NULL is fine. No call may begin any more; those that
- * began are waited for as ever, before, while or after this. On a loop of yours the functions of all calls
- * fire in the next turns, and the loop has to run so far before it may be closed. */
+/* End all calls with DKV_CANCELED, writes that were sent with DKV_UNKNOWN, and free the client; NULL is fine.
+ * No call may begin any more; those that began are waited for as ever, before, while or after this. On a loop
+ * of yours the functions of all calls fire in the next turns, and the loop has to run so far before it may be
+ * closed. */
 void dkv_close(struct dkv *db);
 
 #define DKV_SESSION_BYTES 5504

@@ -384,14 +384,27 @@ void client_core_on_closed(struct client_core *core, unsigned conn_no, const cha
 
 /* ---- time --------------------------------------------------------------------------------------------- */
 
-static void client_expire(struct client_core *core, struct client_call *call)
+/* A node answers before the deadline, if only that it could not. One that was silent for all of a call hangs,
+ * and calls shorter than the patience, one after the other, would never find out. */
+static void client_note_silence(struct client_core *core, const struct client_call *call, uint64_t now_ms)
 {
+    struct client_conn *conn = &core->conns[call->conn];
+    client_note(core, conn, slice_str("no answer in time"), false);
+    bool hangs = conn->state == CONN_UP && now_ms >= conn->heard_ms + CLIENT_PATIENCE_MIN_MS &&
+                 conn->heard_ms <= call->sent_ms;
+    if (hangs && client_leave(core, conn, now_ms)) {
+        client_move(core, &conn->inflight, now_ms);
+    }
+}
+
+static void client_expire(struct client_core *core, struct client_call *call, uint64_t now_ms)
+{
+    if (call->flying) {
+        client_note_silence(core, call, now_ms);
+    }
     if (call->sent && op_is_change(call->request.op)) {
         client_lose(core, call, "no answer in time");
         return;
-    }
-    if (call->flying) {
-        client_note(core, &core->conns[call->conn], slice_str("no answer in time"), false);
     }
     client_fail(core, call, DKV_UNAVAILABLE,
                 core->last[0] != '\0' ? core->last : "no endpoint answered in time");
@@ -565,7 +578,7 @@ uint64_t client_core_tick(struct client_core *core, uint64_t now_ms)
     }
     while (!core->stopped && (item = core->order.next) != &core->order &&
            client_of_order(item)->deadline_ms <= now_ms) {
-        client_expire(core, client_of_order(item));
+        client_expire(core, client_of_order(item), now_ms);
     }
     for (unsigned i = 0; i < core->conn_count; i++) {
         client_watch(core, &core->conns[i], now_ms);
@@ -614,7 +627,12 @@ void client_core_cancel(struct client_core *core)
 {
     core->stopped = true;
     while (!list_empty(&core->order)) {
-        client_fail(core, client_of_order(core->order.next), DKV_CANCELED, "canceled");
+        struct client_call *call = client_of_order(core->order.next);
+        if (call->sent && op_is_change(call->request.op)) {
+            client_lose(core, call, "the client was closed");
+        } else {
+            client_fail(core, call, DKV_CANCELED, "canceled");
+        }
     }
 }
 

@@ -87,8 +87,8 @@ struct client *client_uv_new(void *loop, const struct client_config *config);
  * would wait: whoever runs the loop step by step calls uv_stop() in it. */
 void client_call(struct client *c, struct client_call *call);
 
-/* Cancel all calls (DKV_CANCELED), close, then free; the callback may be NULL. No call may be started any
- * more. */
+/* Cancel all calls (DKV_CANCELED; a write that was sent: DKV_UNKNOWN), close, then free; the callback may be
+ * NULL. No call may be started any more. */
 void client_close(struct client *c, void (*cb)(void *ctx), void *ctx);
 
 /* Copy a reply so that it outlives the callback: its slices live in keep. Without memory to->err alone is

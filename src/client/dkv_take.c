@@ -262,7 +262,7 @@ static dkv_err take_session(struct dkv_call *c, struct slice encoded)
     struct token seen;
     dkv_err err = token_decode(encoded, &seen);
     if (err == DKV_OK) {
-        token_merge(&c->db->session, &seen);
+        token_take(&c->db->session, &seen);
     } else if (err == DKV_NO_MEMORY) {
         token_collapse(&c->db->session); /* "now": more than was seen, never less */
         err = DKV_OK;

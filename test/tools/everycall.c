@@ -269,7 +269,7 @@ static void leave(struct dkv *db)
     dkv_close(db);
     for (size_t i = 1; i < 100; i++) {
         r = dkv_wait(calls[i]);
-        check(r->error == DKV_OK || r->error == DKV_CANCELED, "another", r);
+        check(r->error == DKV_OK || r->error == DKV_CANCELED || r->error == DKV_UNKNOWN, "another", r);
         dkv_free(r);
     }
 }

@@ -138,7 +138,7 @@ static bool answer(int fd, uint32_t id, const struct request *req, enum answerer
         buf_put_text(&body, "\x93 rubbish");
     }
     if (req->want_token) {
-        struct token seen = {.epoch = 1};
+        struct token seen = {.cluster = 1, .epoch = 1};
         token_add(&seen, (struct token_place){.shard = 1, .index = 9});
         token_encode(&seen, &token);
         token_fini(&seen);

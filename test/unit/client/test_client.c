@@ -443,6 +443,46 @@ START_TEST(one_hanging_write_does_not_hold_up_later_calls)
 }
 END_TEST
 
+/* As the polls of a watch are, and what keeps a short lease. */
+START_TEST(a_node_that_hangs_is_left_though_calls_are_shorter_than_the_patience)
+{
+    struct rig r;
+    struct probe polls[2] = {0};
+    size_t asked[2];
+    rig_init(&r, RIG_ENDPOINTS, false);
+    for (size_t i = 0; i < 2; i++) {
+        uint32_t ms = (uint32_t)r.core.patience_ms / 2;
+        polls[i].call.request = (struct request){.op = OP_GET, .key = slice_str("k"), .timeout_ms = ms};
+        polls[i].call.cb = probe_on_reply;
+        client_core_call(&r.core, &polls[i].call, r.now_ms);
+        rig_come_up(&r);
+        ck_assert(rig_until_request(&r));
+        asked[i] = r.core.conns[r.last.conn].endpoint;
+        rig_pass(&r, ms);
+        ck_assert_int_eq(polls[i].err, DKV_UNAVAILABLE);
+    }
+    ck_assert_uint_ne(asked[0], asked[1]);
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(a_write_that_was_sent_is_of_unknown_outcome_when_the_client_is_closed)
+{
+    struct rig r;
+    struct probe sent = {0};
+    struct probe unsent = {0};
+    rig_init(&r, 1, false);
+    probe_start(&r, &sent, OP_PUT);
+    rig_come_up(&r);
+    ck_assert(rig_until_request(&r));
+    unsent.call = (struct client_call){.request = sent.call.request, .cb = probe_on_reply};
+    client_core_call(&r.core, &unsent.call, r.now_ms);
+    rig_fini(&r);
+    ck_assert_int_eq(sent.err, DKV_UNKNOWN);
+    ck_assert_int_eq(unsent.err, DKV_CANCELED);
+}
+END_TEST
+
 START_TEST(running_out_of_memory_anywhere_ends_the_call_and_leaks_nothing)
 {
     for (int n = 0; n < 60; n++) {
@@ -607,6 +647,8 @@ Suite *client_suite(void)
     tcase_add_test(t, what_a_node_answered_is_told_at_the_deadline_whoever_was_greeted_since);
     tcase_add_test(t, a_call_may_bring_a_shorter_timeout_than_those_before_it);
     tcase_add_test(t, one_hanging_write_does_not_hold_up_later_calls);
+    tcase_add_test(t, a_node_that_hangs_is_left_though_calls_are_shorter_than_the_patience);
+    tcase_add_test(t, a_write_that_was_sent_is_of_unknown_outcome_when_the_client_is_closed);
     tcase_add_test(t, running_out_of_memory_anywhere_ends_the_call_and_leaks_nothing);
     tcase_add_test(t, no_outcome_is_ever_wrong);
     suite_add_tcase(s, t);

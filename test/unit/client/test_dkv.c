@@ -254,6 +254,12 @@ START_TEST(a_session_goes_from_one_client_to_another)
     ck_assert_int_eq(dkv_join_session(other, text), DKV_OK);
     ck_assert_int_eq(dkv_session(other, later, sizeof later), DKV_OK);
     ck_assert_str_eq(later, text);
+    struct dkv *stray = dkv_at(&a, &options);
+    ck_assert_int_eq(dkv_join_session(stray, "AQIBBwcBBQA"), DKV_OK); /* of another cluster: it gives way */
+    dkv_free(dkv_wait(begin_put(stray)));
+    ck_assert_int_eq(dkv_session(stray, later, sizeof later), DKV_OK);
+    ck_assert_str_eq(later, text);
+    dkv_close(stray);
     ck_assert_int_eq(dkv_session(one, text, strlen(text)), DKV_TOO_LARGE);
     ck_assert_int_eq(dkv_join_session(other, "no session"), DKV_BAD_REQUEST);
     ck_assert_int_eq(dkv_session(none, later, sizeof later), DKV_BAD_REQUEST);
@@ -535,7 +541,7 @@ START_TEST(closing_ends_what_others_wait_for)
         dkv_close(db);
         for (unsigned i = 0; i < THREADS; i++) {
             pthread_join(all[i].thread, NULL);
-            ck_assert_int_eq(all[i].err, DKV_CANCELED);
+            ck_assert(all[i].err == DKV_CANCELED || all[i].err == DKV_UNKNOWN); /* it may have been sent */
         }
     }
     pthread_barrier_destroy(&begun);
