@@ -87,6 +87,18 @@ static void child_feed(struct child *c)
     }
 }
 
+/* Is that NAME=VALUE of one of the variables? Of two alike a shell takes the last, getenv() the first. */
+static bool child_sets(const struct child *c, const char *variable)
+{
+    size_t len = strcspn(variable, "=") + 1;
+    for (size_t i = 0; i < c->variables; i++) {
+        if (strncmp((const char *)c->text.data + c->at[i], variable, len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* This environment and the variables; NULL: no memory. To be freed, but not what it points to. */
 static char **child_environment(const struct child *c)
 {
@@ -99,11 +111,13 @@ static char **child_environment(const struct child *c)
         mem_free(list);
         return NULL;
     }
-    for (size_t i = 0; i < c->variables; i++) { /* of two alike the first counts */
+    for (size_t i = 0; i < c->variables; i++) {
         list[i] = (char *)c->text.data + c->at[i];
     }
-    for (size_t i = 0; i < n; i++) {
-        list[c->variables + i] = environ[i];
+    for (size_t i = 0, at = c->variables; i < n; i++) {
+        if (!child_sets(c, environ[i])) {
+            list[at++] = environ[i];
+        }
     }
     return list;
 }

@@ -102,7 +102,9 @@ static int lock_take(struct holder *h)
         if (err == DKV_OK) {
             h->token = rep.id;
             lock_note_held(h);
-            return rep.repeated ? lock_confirm(h) : CTL_GO; /* its first copy may be long ago */
+            bool is_old =
+                rep.repeated || session_now_us() >= h->keep_at_us; /* of its lease little may be left */
+            return is_old ? lock_confirm(h) : CTL_GO;
         }
         uint64_t now_us = session_now_us();
         if (err != DKV_CONDITION || now_us >= patience_us) {

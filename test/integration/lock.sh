@@ -68,6 +68,9 @@ old=$(<"$DIR/fence")
 ((OUT > old)) || fail "the token $OUT is not above its predecessor's, $old"
 say "a holder that was killed was succeeded after $TOOK ms"
 
+# Within another lock the command hears of the inner one.
+expect_out inner ctl lock outer -- "$BIN/dkvctl" -e "$ENDPOINTS" lock inner -- sh -c 'echo "$DKV_LOCK"'
+
 # The fence: right, old, of another shard.
 ctl lock "$lock" --ttl 10s -- sh -c "'$BIN/dkvctl' -e '$ENDPOINTS' put --fence '$lock':\$DKV_FENCE '{x}key' new" >"$DIR/fenced" ||
     fail "the holder's own write failed"
