@@ -202,7 +202,9 @@ static dkv_err course_open(struct course *o, struct chaos *c)
     for (size_t i = 0; i < CHAOS_SIGNALS; i++) {
         uv_signal_init(&o->loop, &o->signals[i]);
         o->signals[i].data = c;
-        uv_signal_start(&o->signals[i], course_on_signal, numbers[i]);
+        if (numbers[i] != SIGHUP || signal(SIGHUP, SIG_IGN) != SIG_IGN) { /* else nohup(1) has started us */
+            uv_signal_start(&o->signals[i], course_on_signal, numbers[i]);
+        }
     }
     uv_timer_start(&o->turn, course_on_turn, CHAOS_TURN_MS, CHAOS_TURN_MS);
     if (!c->told) {
