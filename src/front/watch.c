@@ -8,7 +8,7 @@
  * What can go wrong: (1) nobody confirms in time: DKV_UNAVAILABLE; (2, 3) the ring lost some of what was
  * asked for, or no log has that place: DKV_COMPACTED, with a cursor behind it; (3) a replica goes or a node
  * cannot be reached: that shard is tried again, here or elsewhere, every now and then, while the others go
- * on; at the end of the time a watch that heard nothing of a shard is DKV_UNAVAILABLE. */
+ * on; at the end of the time a watch that heard nothing of a shard, or of its leader, is DKV_UNAVAILABLE. */
 #include "front/watch.h"
 
 #include "base/deadline.h"
@@ -63,6 +63,11 @@ static void watch_move_behind(struct watch_part *part, uint64_t index)
     }
 }
 
+static bool watch_is_unled(const struct watch_part *part)
+{
+    return node_leader(router_node(part->watch->call->router), part->shard) == 0;
+}
+
 /* What was on its way for part is no longer: for nobody, or for the next watch. */
 static void watch_release(struct watch_part *part)
 {
@@ -84,6 +89,9 @@ static void watch_let_go(struct watch *w)
     for (uint32_t i = 0; i < w->part_count; i++) {
         struct watch_part *part = &w->parts[i];
         ensure(part->state != PART_STARTING);
+        if (part->state == PART_WAITING && part->unled && watch_is_unled(part)) {
+            part->err = DKV_UNAVAILABLE; /* this node may be cut off, and another one know more */
+        }
         watch_release(part);
         if (part->placed) {
             token_add(&w->cursor, part->place);
@@ -275,6 +283,7 @@ static void watch_on_event(struct replica_watch *wait, dkv_err err);
 static void watch_wait_here(struct watch_part *part, struct replica *replica)
 {
     const struct request *q = &part->watch->call->request;
+    part->unled = watch_is_unled(part);
     part->wait = (struct replica_watch){.key = q->key, .by_prefix = q->by_prefix, .cb = watch_on_event};
     if (replica_watch(replica, &part->wait) == DKV_OK) {
         part->state = PART_WAITING;

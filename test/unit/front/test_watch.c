@@ -291,6 +291,8 @@ START_TEST(a_watch_goes_on_without_a_leader_and_starts_only_with_one)
         ck_assert_uint_gt(old.events, 0);
     }
     ck_assert_int_eq(watcher_poll(&new, 1), DKV_UNAVAILABLE);
+    pass_ms(w, 2000);
+    ck_assert_int_eq(watcher_poll(&old, 1), DKV_UNAVAILABLE); /* silence here says nothing of the others */
     watcher_fini(&old);
     watcher_fini(&new);
     world_free(w);
