@@ -11,7 +11,7 @@
 struct buf {
     uint8_t *data; /* owned */
     size_t len;
-    size_t cap;  /* private */
+    size_t cap;  /* what it takes; not to be changed */
     bool failed; /* private */
 };
 

@@ -65,6 +65,7 @@
 #define CONN_MESSAGE_MS       30000u /* a message begun is whole after, and 1 ms more for each byte of it */
 #define CONN_WRITE_STALL_MS   60000u /* a client that does not read is closed after */
 #define CONN_PROBE_S          300u   /* of silence; then the kernel asks whether the other end is there */
+#define CONNS_MEMORY_PART     8u     /* all of them together take up to this part of --max-memory beside it */
 #define CURSORS_MAX           1024u  /* scans of Redis clients whose places a node remembers */
 
 /* HTTP */
@@ -99,6 +100,8 @@
 #define GROUP_INFLIGHT_ENTRIES 8192u /* proposed and not yet committed */
 #define GROUP_INFLIGHT_BYTES   (7u << 20)
 #define NODE_PENDING_MAX       65536u /* requests waiting at a node, all kinds */
+#define NODE_PENDING_PART      3u     /* of --max-memory for their bytes; then only short ones are taken */
+#define NODE_PART_BYTES_MIN    (64u << 20) /* such a part is never less */
 
 /* journal */
 #define SEGMENT_BYTES         (16u << 20)

@@ -46,6 +46,7 @@ struct door *door_new(struct router *router)
     list_init(&d->conns);
     list_init(&d->silent);
     list_init(&d->dirty);
+    list_init(&d->takers);
     d->sweep_ms = UINT64_MAX;
     return d;
 }
@@ -186,6 +187,7 @@ static void conn_on_data(struct stream *s, struct slice bytes)
     if (c->in.len > REQUEST_BYTES_MAX) {
         conn_pause(c, true); /* more may be there, and would be read within this turn */
     }
+    door_count_bytes(c);
     door_touch(c); /* the turn decides whether reading goes on */
 }
 
@@ -209,6 +211,7 @@ static void conn_on_close(struct stream *s, dkv_err err)
     (void)err;
     c->stream = NULL;
     c->broken = true;
+    door_count_bytes(c);
     door_abandon(c);
     door_let_go(c);
 }
@@ -304,7 +307,7 @@ static void conn_resume(struct conn *c)
 
 static void conn_flush(struct conn *c)
 {
-    if (c->stream == NULL) {
+    if (c->stream == NULL || c->evicted) {
         return;
     }
     if (c->out.len > 0 && buf_ok(&c->out)) {
@@ -317,6 +320,7 @@ static void conn_flush(struct conn *c)
     }
     c->turn_bytes = 0;
     conn_resume(c);
+    door_count_bytes(c);
 }
 
 /* A message that does not become whole. Each byte that came buys a millisecond, so 1 KB/s is fast enough. */

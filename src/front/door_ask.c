@@ -19,6 +19,7 @@ void *door_new_ask(struct conn *c, size_t size, struct slice request)
     uint8_t *copy = (uint8_t *)ask + size;
     memset(ask, 0, size);
     memcpy(copy, request.data, request.len);
+    ask->call.message_bytes = request.len;
     ask->conn = c;
     ask->copy = slice_of(copy, request.len);
     ask->room = copy;
@@ -131,8 +132,9 @@ size_t door_unsent(const struct conn *c)
 
 bool door_is_full(const struct conn *c)
 {
-    return c->inflight >= CONN_INFLIGHT_MAX || c->inflight_bytes >= CONN_INFLIGHT_BYTES ||
-           door_unsent(c) + c->waiting_bytes >= CONN_OUTPUT_BYTES_MAX;
+    return c->inflight >= CONN_INFLIGHT_MAX ||
+           (c->inflight > 0 && c->inflight_bytes >= door_share(c->door, CONN_INFLIGHT_BYTES)) ||
+           door_unsent(c) + c->waiting_bytes >= door_share(c->door, CONN_OUTPUT_BYTES_MAX);
 }
 
 bool ask_is_next(const struct ask *ask)
@@ -205,9 +207,9 @@ void door_said(struct conn *c, struct buf *answer)
  * those behind it could keep it waiting for ever. */
 static bool conn_has_room(const struct conn *c, const struct ask *ask, size_t bytes)
 {
-    size_t waiting = ask_is_next(ask) ? 0 : c->waiting_bytes;
-    return bytes <= ANSWER_BYTES_SMALL ||
-           door_unsent(c) + waiting + c->expected_bytes + bytes <= CONN_OUTPUT_BYTES_MAX;
+    size_t before = door_unsent(c) + (ask_is_next(ask) ? 0 : c->waiting_bytes) + c->expected_bytes;
+    return bytes <= ANSWER_BYTES_SMALL || before == 0 ||
+           before + bytes <= door_share(c->door, CONN_OUTPUT_BYTES_MAX);
 }
 
 static void ask_put_off(struct ask *ask, enum ask_state state, size_t bytes)
@@ -251,6 +253,7 @@ static void ask_tell(struct ask *ask, const struct reply *reply)
         } else {
             ask_keep(ask, out);
         }
+        door_count_bytes(c);
         break;
     case TOLD_ASK:
         ask_go(ask);

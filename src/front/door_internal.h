@@ -94,6 +94,10 @@ struct door {
     struct link conns;
     struct link silent; /* connections that have not spoken, the oldest first */
     struct link dirty;  /* connections with output to send */
+    struct link takers; /* connections that take memory, the one that has let go of none for longest first */
+    uint64_t taken_bytes; /* by them */
+    uint64_t evictions;
+    uint64_t evicted_ms; /* they are logged once a second at most */
     uint32_t conn_count;
     uint32_t conns_max;
     uint64_t full_ms;          /* turning away is logged once a second at most */
@@ -118,6 +122,7 @@ struct conn {
     struct link link;
     struct link silent;
     struct link dirty;
+    struct link taker;
     struct buf in; /* the beginning of a request */
     struct buf out;
     struct link asks; /* in flight */
@@ -126,13 +131,15 @@ struct conn {
     size_t waiting_bytes;  /* of answers before their turn */
     uint32_t later;        /* asks that are to be sent again */
     size_t expected_bytes; /* that those sent again will take */
+    size_t taken_bytes;    /* its part of the door's */
     size_t turn_bytes;     /* the work of this turn, see door.c */
     uint64_t since_ms;     /* of its beginning */
     uint64_t begun_ms;     /* when the request that begins in in began, or had its last reason to wait */
     bool paused;
-    bool behind; /* the request that begins in is whole, and waits for others */
-    bool ended;  /* the client sends nothing more */
-    bool broken; /* closing: no more requests */
+    bool behind;  /* the request that begins in is whole, and waits for others */
+    bool ended;   /* the client sends nothing more */
+    bool broken;  /* closing: no more requests */
+    bool evicted; /* closed, for the memory it took */
 };
 
 /* Memory for a request: size bytes, zero, that begin with an ask, and behind them the copy of its bytes that
@@ -165,12 +172,14 @@ void door_bad_input(struct conn *c, dkv_err err);
 /* Nothing more is wanted: what was asked is still answered, then the connection ends. */
 void door_break(struct conn *c);
 
-/* Between door.c and door_ask.c. */
+/* Between door.c, door_ask.c and door_share.c. */
 void door_touch(struct conn *c);          /* look at it at the end of the turn */
 void door_let_go(struct conn *c);         /* if its stream and its last request are gone */
 bool door_is_full(const struct conn *c);  /* it begins no more requests */
 size_t door_unsent(const struct conn *c); /* bytes the client has not taken */
 void door_ask_again(struct conn *c);      /* what was put off and can be sent now */
 void door_abandon(struct conn *c);        /* nobody is there to hear the answers */
+void door_count_bytes(struct conn *c);    /* what it takes may have changed; it or others may be evicted */
+size_t door_share(const struct door *d, size_t most); /* what is left to a connection of a bound of its own */
 
 #endif

@@ -108,56 +108,41 @@ static void keyed_write_here(struct router_call *call, struct replica *replica)
 
 /* ---- reads -------------------------------------------------------------------------------------------- */
 
-static void keyed_get(const struct router_call *call, struct replica *replica, struct reply *reply)
-{
-    const struct request *q = &call->request;
-    struct state_item item;
-    reply->err = state_get(replica_state(replica), q->key, &item);
-    if (reply->err == DKV_OK) {
-        reply->value = q->keys_only ? slice_of(NULL, 0) : item.value;
-        reply->id = item.id;
-        reply->version = item.version;
-        reply->ttl_ms = state_ttl(item.expires, replica_log_now(replica, router_now(call->router)));
-    } else if (reply->err == DKV_WRONG_SHARD) {
-        reply->detail = slice_str(explain_refusal(reply->err));
-    }
-}
-
-static void keyed_put_body(const struct request *q, const struct state *state, struct buf *body)
-{
-    if (q->op == OP_MGET) {
-        many_read(q, state, body);
-    } else {
-        scan_shard(q, state, body);
-    }
-}
-
-void keyed_serve(struct router_call *call, struct replica *replica)
+bool keyed_serve_get(struct router_call *call, struct replica *replica, size_t most)
 {
     const struct request *q = &call->request;
     const struct state *state = replica_state(replica);
-    struct reply reply = {.index = state_index(state)};
-    struct buf body = {0};
-    if (q->op == OP_GET) {
-        keyed_get(call, replica, &reply);
-    } else {
-        keyed_put_body(q, state, &body);
-        reply.err = buf_ok(&body) ? DKV_OK : DKV_NO_MEMORY;
-        reply.value = buf_slice(&body);
+    struct state_item item;
+    struct reply reply = {.err = state_get(state, q->key, &item), .index = state_index(state)};
+    if (reply.err == DKV_OK) {
+        reply.value = q->keys_only ? slice_of(NULL, 0) : item.value;
+        reply.id = item.id;
+        reply.version = item.version;
+        reply.ttl_ms = state_ttl(item.expires, replica_log_now(replica, router_now(call->router)));
+    } else if (reply.err == DKV_WRONG_SHARD) {
+        reply.detail = slice_str(explain_refusal(reply.err));
     }
-    router_answer(call, &reply);
-    buf_fini(&body);
-}
-
-bool keyed_serve_short(struct router_call *call, struct replica *replica)
-{
-    struct reply reply = {.index = state_index(replica_state(replica))};
-    keyed_get(call, replica, &reply);
-    if (reply.value.len > GET_SHORT_BYTES) {
+    if (reply.value.len > most) {
         return false;
     }
     router_answer(call, &reply);
     return true;
+}
+
+void keyed_serve_page(struct router_call *call, struct replica *replica)
+{
+    const struct state *state = replica_state(replica);
+    struct buf body = {0};
+    if (call->request.op == OP_MGET) {
+        many_read(&call->request, state, &body);
+    } else {
+        scan_shard(&call->request, state, &body);
+    }
+    struct reply reply = {.err = buf_ok(&body) ? DKV_OK : DKV_NO_MEMORY,
+                          .value = buf_slice(&body),
+                          .index = state_index(state)};
+    router_answer(call, &reply);
+    buf_fini(&body);
 }
 
 /* ---- routes ------------------------------------------------------------------------------------------- */

@@ -11,10 +11,10 @@ void keyed_route(struct router_call *call);
 /* The same of a call that was admitted and whose shard is known. */
 void keyed_go(struct router_call *call);
 
-/* The state here may answer a read now, and its promise is made. */
-void keyed_serve(struct router_call *call, struct replica *replica);
+/* The state here may answer a scan or mget now, and its promise is made. */
+void keyed_serve_page(struct router_call *call, struct replica *replica);
 
-/* The same for a get, unless its value takes long to send. False: it does, and the call was not answered. */
-bool keyed_serve_short(struct router_call *call, struct replica *replica);
+/* The same for a get. False: its value has more than most bytes, and the call was not answered. */
+bool keyed_serve_get(struct router_call *call, struct replica *replica, size_t most);
 
 #endif

@@ -12,6 +12,7 @@ libfront_a_SOURCES = \
 	src/front/door_ask.c \
 	src/front/door_internal.h \
 	src/front/door_native.c \
+	src/front/door_share.c \
 	src/front/everyone.c \
 	src/front/everyone.h \
 	src/front/explain.c \

@@ -1,7 +1,7 @@
 /* reads.c - see reads.h.
  *
  * Happy path: reads_go finds that the state may answer, or lets the replica wait until it may; then the
- * call's promise is made and keyed_serve() answers. What can go wrong: what is asked for is not to be had
+ * call's promise is made and keyed.c answers. What can go wrong: what is asked for is not to be had
  * here, or not confirmed, as the leader or others cannot be reached from here: two other nodes are asked in
  * turn, then it is waited for here to the end of the patience. A token may ask for what no log has: after the
  * first wait a session read is a confirmed one. */
@@ -177,8 +177,10 @@ static void reads_serve_long(struct router_call *call)
     promise_make(call, replica, call->promise.given);
     if (call->promise.given == READ_STALE && promise_is_too_old(call)) {
         reads_give_up(call);
+    } else if (call->request.op == OP_GET) {
+        keyed_serve_get(call, replica, SIZE_MAX);
     } else {
-        keyed_serve(call, replica);
+        keyed_serve_page(call, replica);
     }
 }
 
@@ -187,7 +189,7 @@ static void reads_serve(struct router_call *call, struct replica *replica, enum 
 {
     if (call->request.op == OP_GET) {
         promise_make(call, replica, given);
-        if (keyed_serve_short(call, replica)) {
+        if (keyed_serve_get(call, replica, GET_SHORT_BYTES)) {
             return;
         }
     }

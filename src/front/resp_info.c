@@ -52,6 +52,7 @@ static void info_stats(const struct door *d, struct buf *out)
 {
     buf_printf(out, "total_connections_received:%" PRIu64 "\r\ntotal_commands_processed:%" PRIu64 "\r\n",
                d->resp.last_id, d->resp.commands);
+    buf_printf(out, "evicted_clients:%" PRIu64 "\r\n", d->evictions);
 }
 
 static void info_replication(const struct door *d, struct buf *out)

@@ -21,9 +21,10 @@
 #include "front/watch_internal.h"
 #include "proto/native.h"
 
-#define TIMEOUT_MS_DEFAULT 5000u
-#define RETRY_MS           10u
-#define LENGTHY_US         1000u /* for answers that take long, before others have their turn */
+#define TIMEOUT_MS_DEFAULT  5000u
+#define MESSAGE_SHORT_BYTES (16u << 10)
+#define RETRY_MS            10u
+#define LENGTHY_US          1000u /* for answers that take long, before others have their turn */
 
 #define GUEST_BYTES 2048u /* with a request of up to some 1,100 bytes */
 #define GUESTS_KEPT 4096u
@@ -85,6 +86,12 @@ uint64_t router_memory(const struct router *r)
     return node_memory(r->config.node) + r->pending_bytes;
 }
 
+uint64_t router_memory_part(const struct router *r, uint32_t part)
+{
+    uint64_t bytes = r->config.limits.memory / part;
+    return bytes > NODE_PART_BYTES_MIN ? bytes : NODE_PART_BYTES_MIN;
+}
+
 struct node *router_node(const struct router *r)
 {
     return r->config.node;
@@ -123,6 +130,7 @@ void router_answer(struct router_call *call, struct reply *reply)
     promise_fini(&call->promise);
     r->pending--;
     r->pending_bytes -= call->bytes;
+    r->message_bytes -= call->message_bytes;
     call->cb(call, reply);
     buf_fini(&token);
 }
@@ -408,6 +416,7 @@ void router_submit(struct router *r, struct router_call *call)
     once_admit(call);
     r->pending++;
     r->pending_bytes += call->bytes;
+    r->message_bytes += call->message_bytes;
     list_push(&r->fresh, &call->link);
 }
 
@@ -447,6 +456,13 @@ void router_changed(struct router *r)
     r->changed = true;
 }
 
+static bool router_is_too_full(const struct router *r, const struct router_call *call)
+{
+    bool is_long = call->message_bytes > MESSAGE_SHORT_BYTES && !call->begun;
+    return r->pending > NODE_PENDING_MAX ||
+           (is_long && r->message_bytes > router_memory_part(r, NODE_PENDING_PART));
+}
+
 static void router_run(struct router *r, struct link *list)
 {
     struct link *item;
@@ -454,7 +470,7 @@ static void router_run(struct router *r, struct link *list)
         struct router_call *call = CONTAINER(item, struct router_call, link);
         if (r->stopped) {
             router_fail(call, call->begun ? DKV_UNKNOWN : DKV_UNAVAILABLE, "the node is shutting down");
-        } else if (r->pending > NODE_PENDING_MAX) {
+        } else if (router_is_too_full(r, call)) {
             router_fail(call, DKV_LIMIT, "too many requests are waiting at this node");
         } else {
             router_route(call);
@@ -548,7 +564,8 @@ void router_forwarded(struct router *r, uint32_t from, uint64_t id, struct slice
         return; /* the asker's deadline answers */
     }
     uint8_t *copy = (uint8_t *)(g + 1);
-    *g = (struct guest){.call = {.cb = guest_done, .from = from}, .id = id, .size = size};
+    *g = (struct guest){
+        .call = {.cb = guest_done, .from = from, .message_bytes = body.len}, .id = id, .size = size};
     memcpy(copy, body.data, body.len);
     dkv_err err = native_take_forward(slice_of(copy, body.len), &g->call.request);
     if (err != DKV_OK) {

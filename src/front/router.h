@@ -40,6 +40,7 @@ struct router_call {
     struct request request; /* in: what it points to is kept alive until cb */
     router_cb cb;           /* in */
     enum proto proto;       /* in: of the door it came through, for the metrics */
+    size_t message_bytes;   /* in: of the copy that is kept of it; 0: that has a bound elsewhere */
 
     /* private */
     uint32_t from; /* the node that passed it on; 0: none did */
@@ -109,7 +110,11 @@ void router_set_limits(struct router *r, const struct router_limits *limits);
  * take. */
 uint64_t router_memory(const struct router *r);
 
-/* The callback fires once, after this has returned. Over NODE_PENDING_MAX calls: DKV_LIMIT. */
+/* That limit divided by part, but NODE_PART_BYTES_MIN at least: the bound of buffers that come on top of it. */
+uint64_t router_memory_part(const struct router *r, uint32_t part);
+
+/* The callback fires once, after this has returned. Over NODE_PENDING_MAX calls, or for a long one over
+ * NODE_PENDING_PART: DKV_LIMIT. */
 void router_submit(struct router *r, struct router_call *call);
 
 /* For doors: a client gets this answer to that call of its. For metrics and log. */

@@ -35,6 +35,7 @@ struct router {
     struct link looks; /* and what is asked of the node itself */
     uint32_t pending;
     uint64_t pending_bytes; /* that the writes among them will take */
+    uint64_t message_bytes; /* that are kept of them as they came */
     enum memory_level memory_level;
     struct health_told health;
     bool changed;

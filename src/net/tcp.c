@@ -199,9 +199,18 @@ static dkv_err tcp_write_rest(struct tcp *t, struct buf *data, size_t from)
     if (w == NULL) {
         return DKV_NO_MEMORY;
     }
-    w->data = *data;
     w->bytes = data->len - from;
-    *data = (struct buf){0};
+    if (w->bytes < from) { /* or a few unsent bytes would keep much memory that nobody counts */
+        buf_put(&w->data, slice_of(data->data + from, w->bytes));
+        from = 0;
+    } else {
+        w->data = *data;
+        *data = (struct buf){0};
+    }
+    if (!buf_ok(&w->data)) {
+        mem_free(w);
+        return DKV_NO_MEMORY;
+    }
     t->stream.unsent += w->bytes;
     uv_buf_t rest = {.base = (char *)w->data.data + from, .len = w->bytes};
     int rc = uv_write(&w->req, (uv_stream_t *)&t->handle, &rest, 1, tcp_on_written);

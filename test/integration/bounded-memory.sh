@@ -11,6 +11,7 @@ if grep -q __asan_init "$bin/dkvd"; then
 fi
 source "$here/../lib/cluster.sh"
 NODES=1 REPLICAS=1 SHARDS=4
+NODE_FLAGS=(--max-memory 512M) # so all connections may take 64 MiB
 cluster_init "$bin"
 cluster_start
 
@@ -18,6 +19,7 @@ loris_kb=$((4 * 1024))  # 200 connections that have sent a few bytes: 20 KB for 
 flood_kb=$((32 * 1024)) # 8 MiB of answers and 1.2 MiB of input, twice that for how buffers grow, and 8 MiB in flight
 claim_kb=$((4 * 1024))  # 200 connections; each claims 4 GB
 heads_kb=$((10 * 1024)) # 200 connections, 32 KB for the head of each, and what is around it
+crowd_kb=$((128 * 1024)) # 64 MiB of answers, twice that for how buffers grow
 takes_kb=$((96 * 1024)) # 64 MiB of answers, and what is around 200 connections
 
 # A client that wants nothing but to work; the longest that it ever waited, in ms, is in its file.
@@ -84,6 +86,12 @@ for hex in 940001a367657481a36b6579a56c61726765 "$(hex '*2\r\n$3\r\nGET\r\n$5\r\
     [[ $ABUSE == *" open=1 "* ]] || fail "a client that does not read was not paused but cut off"
 done
 
+# Many that do not read: each alone is within its bounds, and all would take 1.6 GB.
+patience=10s
+abuse $crowd_kb hoard "$client" 200 4 "$(for _ in {1..20}; do hex 'GET large\r\n'; done)"
+grep -q 'event=client_evicted' "$DIR/n1.log" || fail "the log does not say that clients were closed"
+patience=2s
+
 for hex in "$bin32" "$array32" "$map32" ddffffffff c6ffffffff; do
     abuse $claim_kb claim "$client" 200 5 "$hex"
     [[ $ABUSE == *" open=0 "* ]] || fail "a claim of 2^32 - 1 was waited for"
@@ -99,6 +107,6 @@ abuse $heads_kb claim "$web" 200 5 "$(hex 'PUT /kv/k HTTP/1.1\r\nHost: localhost
 [[ $ABUSE == *" open=0 "* ]] || fail "a body of 2 GiB was waited for"
 head -c 1048576 /dev/zero | ctl put big - >/dev/null
 patience=10s # 200 MiB in one moment are much work for a busy machine
-abuse $takes_kb claim "$web" 200 5 "$(hex 'GET /v1/kv/big?raw HTTP/1.1\r\nHost: localhost\r\n\r\n')"
+abuse $takes_kb hoard "$web" 200 5 "$(hex 'GET /v1/kv/big?raw HTTP/1.1\r\nHost: localhost\r\n\r\n')"
 [[ $ABUSE == *" open="[1-9]* ]] || fail "answers that nobody took were not waited for"
 node_stop n1

@@ -2,6 +2,7 @@
  *
  *   abuse drip PORT N SECONDS HEX    N connections, each sends a byte of HEX every second, then zeroes
  *   abuse claim PORT N SECONDS HEX   N connections, each sends HEX at once, then nothing more
+ *   abuse hoard PORT N SECONDS HEX   the same, and none of them reads
  *   abuse flood PORT N SECONDS HEX   one connection, sends HEX N times over and never reads
  *   abuse ask PORT N SECONDS HEX     one connection, sends HEX once and prints the first N bytes of what
  *                                    comes back, in hex
@@ -16,6 +17,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -35,6 +37,7 @@ struct abuse {
     struct buf bytes; /* HEX */
     struct pollfd fds[CONNECTIONS_MAX];
     size_t connections;
+    bool is_narrow;    /* the kernel is to hold little of what comes */
     uint64_t sent;     /* bytes, by all */
     struct buf heard;  /* the first bytes that came, */
     size_t heard_most; /* and how many are wanted */
@@ -53,6 +56,10 @@ static bool abuse_call(struct abuse *a)
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(a->port)};
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (a->is_narrow) {
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &(int){16384}, sizeof(int));
+        setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &(int){1448}, sizeof(int));
+    }
     if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof to) != 0) {
         perror("connect");
         return false;
@@ -139,6 +146,14 @@ static void abuse_claim(struct abuse *a)
     abuse_listen(a, a->seconds * 1000);
 }
 
+static void abuse_hoard(struct abuse *a)
+{
+    for (size_t i = 0; i < a->connections; i++) {
+        a->fds[i].events = 0; /* but for a reset */
+    }
+    abuse_claim(a);
+}
+
 static void abuse_ask(struct abuse *a)
 {
     struct buf text = {0};
@@ -184,10 +199,8 @@ static const struct {
     void (*run)(struct abuse *a);
     bool single; /* connection */
 } modes[] = {
-    {"drip", abuse_drip, false},
-    {"claim", abuse_claim, false},
-    {"flood", abuse_flood, true},
-    {"ask", abuse_ask, true},
+    {"drip", abuse_drip, false},  {"claim", abuse_claim, false}, {"hoard", abuse_hoard, false},
+    {"flood", abuse_flood, true}, {"ask", abuse_ask, true},
 };
 
 static bool abuse_parse(struct abuse *a, char **argv)
@@ -208,6 +221,7 @@ static int abuse_run(struct abuse *a, size_t mode)
         fprintf(stderr, "abuse: at most %u connections\n", CONNECTIONS_MAX);
         return EXIT_FAILURE;
     }
+    a->is_narrow = modes[mode].run == abuse_hoard;
     for (uint64_t i = 0; i < connections; i++) {
         if (!abuse_call(a)) {
             return EXIT_FAILURE;
@@ -230,6 +244,6 @@ int main(int argc, char **argv)
             return code;
         }
     }
-    fprintf(stderr, "usage: abuse drip|claim|flood|ask PORT N SECONDS HEX\n");
+    fprintf(stderr, "usage: abuse drip|claim|hoard|flood|ask PORT N SECONDS HEX\n");
     return EXIT_FAILURE;
 }

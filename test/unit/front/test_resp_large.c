@@ -218,6 +218,101 @@ START_TEST(large_values_from_another_node_come_one_after_the_other)
 }
 END_TEST
 
+/* ---- many at once: the node has the least that its connections may take together ------------------------ */
+
+enum { CROWD = 100 };
+static struct guest crowd[CROWD];
+
+static void crowd_call(unsigned n)
+{
+    router_set_limits(hall.door->router, &(struct router_limits){.memory = 2 * NODE_PART_BYTES_MIN});
+    for (unsigned i = 0; i < n; i++) {
+        guest_call(&crowd[i], &hall);
+    }
+}
+
+static void crowd_fini(unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        guest_fini(&crowd[i]);
+    }
+    ck_assert_uint_eq(hall.door->taken_bytes, 0);
+}
+
+/* Each could have 8 MiB, which is more than the bound for all. A simulated stream counts 4 MiB at least. */
+START_TEST(clients_that_read_late_get_less_at_a_time_and_lose_nothing)
+{
+    enum { READERS = 10, GETS = 10 };
+    put_large('a');
+    crowd_call(READERS);
+    for (unsigned i = 0; i < READERS; i++) {
+        crowd[i].stream->ops->pause(crowd[i].stream, true);
+        for (unsigned k = 0; k < GETS; k++) {
+            guest_command(&crowd[i], "GET a");
+        }
+        hall_pass(&hall, 200);
+    }
+    size_t unsent = 0;
+    for (unsigned i = 0; i < READERS; i++) {
+        unsent += crowd[i].at_door->unsent;
+    }
+    ck_assert_uint_gt(unsent, NODE_PART_BYTES_MIN / 2);
+    ck_assert_uint_le(unsent, NODE_PART_BYTES_MIN);
+    for (unsigned i = 0; i < READERS; i++) {
+        crowd[i].stream->ops->pause(crowd[i].stream, false);
+    }
+    hear_all();
+    for (unsigned i = 0; i < READERS; i++) {
+        ck_assert_uint_eq(crowd[i].heard.len, GETS * (LARGE + strlen("$900000\r\n\r\n")));
+    }
+    crowd_fini(READERS);
+}
+END_TEST
+
+START_TEST(of_too_many_half_sent_requests_the_oldest_are_closed)
+{
+    struct buf half = {0};
+    buf_printf(&half, "*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$%u\r\n", LARGE);
+    memset(buf_extend(&half, LARGE), 'b', LARGE);
+    crowd_call(CROWD);
+    for (unsigned i = 0; i < CROWD; i++) {
+        guest_send(&crowd[i], buf_slice(&half));
+        hall_pass(&hall, 100);
+    }
+    buf_fini(&half);
+    unsigned closed = 0;
+    while (closed < CROWD && crowd[closed].stream == NULL) {
+        closed++;
+    }
+    ck_assert_uint_le((CROWD - closed) * LARGE, NODE_PART_BYTES_MIN);
+    ck_assert_uint_ge((CROWD - closed) * LARGE, NODE_PART_BYTES_MIN / 3);
+    ck_assert_uint_eq(hall.door->evictions, closed);
+    put_large('a'); /* it has the oldest connection, and is served */
+    guest_send_text(&crowd[CROWD - 1], "\r\n");
+    ck_assert_str_eq(guest_hear(&crowd[CROWD - 1]), "+OK");
+    crowd_fini(CROWD);
+}
+END_TEST
+
+/* A connection that is gone leaves its requests behind, so they have a bound of their own. */
+START_TEST(long_requests_over_their_bound_are_refused_and_short_ones_taken)
+{
+    enum { CALLS = 80, TAKEN = NODE_PART_BYTES_MIN >> 20 };
+    static struct asked calls[1 + CALLS];
+    crowd_call(0);
+    for (unsigned i = 0; i <= CALLS; i++) {
+        calls[i] = (struct asked){
+            .call = {.request = put("k", "v"), .cb = asked_done, .message_bytes = i == 0 ? 0 : 1u << 20}};
+        router_submit(hall.door->router, &calls[i].call);
+    }
+    hall_pass(&hall, 1000);
+    for (unsigned i = 0; i <= CALLS; i++) {
+        ck_assert(calls[i].done);
+        ck_assert_int_eq(calls[i].reply.err, i == 0 || i > CALLS - TAKEN ? DKV_OK : DKV_LIMIT);
+    }
+}
+END_TEST
+
 Suite *resp_large_suite(void)
 {
     Suite *s = suite_create("resp_large");
@@ -230,6 +325,9 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, answers_that_have_no_room_are_made_when_there_is_some);
     tcase_add_test(t, who_sends_nothing_more_and_reads_late_hears_everything);
     tcase_add_test(t, a_whole_command_that_waits_for_a_slow_reader_is_no_slow_message);
+    tcase_add_test(t, clients_that_read_late_get_less_at_a_time_and_lose_nothing);
+    tcase_add_test(t, of_too_many_half_sent_requests_the_oldest_are_closed);
+    tcase_add_test(t, long_requests_over_their_bound_are_refused_and_short_ones_taken);
     suite_add_tcase(s, t);
     t = tcase_create("elsewhere");
     tcase_set_timeout(t, 60);
