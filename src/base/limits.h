@@ -35,6 +35,7 @@
 #define WATCH_EVENTS_MAX SCAN_KEYS_MAX
 #define WATCH_PARTS_MAX  (NODE_PENDING_MAX / 2) /* shards waited for at a node, for a watch or none */
 #define SHARD_LOCKS_MAX  65536u                 /* of a shard */
+#define SHARD_LOCKS_FEW  1024u                  /* so many are given also over --max-memory */
 #define LOCK_TTL_MS_MAX  3600000u
 
 /* cluster */

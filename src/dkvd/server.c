@@ -18,6 +18,7 @@
 #include "net/lockfile.h"
 #include "net/net.h"
 #include "shard/node.h"
+#include "store/events.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -222,6 +223,21 @@ static uint64_t server_fit_memory(const struct options *o)
     return o->settings.max_memory;
 }
 
+/* The last changes of shards count as memory, and no delete makes them fewer. */
+static void server_check_memory(const struct map *map, uint64_t limit)
+{
+    uint32_t shards = map->shard_count - 1;
+    uint64_t replicas =
+        ((uint64_t)shards * map->shards[1].replica_count + map->node_count - 1) / map->node_count;
+    uint64_t rings = 2 * replicas * events_bytes_max(shards);
+    if (limit < rings) {
+        log_warn(
+            "event=memory_small max_memory=%llu last_changes=%llu reason=\"the last changes of the shards "
+            "may take all of it, and then puts are refused however little data there is\"",
+            (unsigned long long)limit, (unsigned long long)rings);
+    }
+}
+
 /* Put the limits of the options into force, with that many connections, and what they say of single requests.
  */
 static void server_limit(struct server *s, uint32_t conns)
@@ -232,6 +248,7 @@ static void server_limit(struct server *s, uint32_t conns)
         .value = (uint32_t)settings->max_value,
         .memory = server_fit_memory(s->options),
     };
+    server_check_memory(s->options->map, limits.memory);
     router_set_limits(s->router, &limits);
     router_set_log(s->router, settings->log_requests, settings->slow_ms);
     door_set_conns_max(s->door, conns);

@@ -158,10 +158,13 @@ static bool admit_is_adding(const struct request *q)
     return false;
 }
 
-bool admit_memory(struct router_call *call)
+bool admit_memory(struct router_call *call, struct replica *replica)
 {
     struct router *r = call->router;
-    if (!admit_is_adding(&call->request)) {
+    const struct request *q = &call->request;
+    bool adds_lock =
+        q->op == OP_LOCK && q->number == 0 && state_locks(replica_state(replica)) >= SHARD_LOCKS_FEW;
+    if (!admit_is_adding(q) && !adds_lock) {
         return true;
     }
     uint64_t used = router_memory(r); /* this write is counted in it */

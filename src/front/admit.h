@@ -21,7 +21,7 @@ bool admit_sizes(struct router_call *call);
 uint64_t admit_bytes(const struct request *q);
 
 /* --max-memory: of what may make the state larger, at the leader. Bodies are checked ones. */
-bool admit_memory(struct router_call *call);
+bool admit_memory(struct router_call *call, struct replica *replica);
 
 /* For the node's health: nothing, or that puts are refused. */
 void admit_look_at_memory(const struct router *r, struct buf *why);

@@ -93,7 +93,7 @@ static void keyed_write_here(struct router_call *call, struct replica *replica)
         router_fail(call, DKV_BAD_REQUEST, "a part of this write is missing, or is not one of its operation");
         return;
     }
-    if (!admit_memory(call) || !admit_disk(call, replica)) {
+    if (!admit_memory(call, replica) || !admit_disk(call, replica)) {
         return;
     }
     call->write = (struct replica_write){

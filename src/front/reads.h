@@ -17,8 +17,8 @@
  * none; and here at once, if this is the leader. That is sound because what a genuine token says of a shard
  * was committed there before the read came, so an index confirmed from then on is no smaller; if the state
  * that has it applied is still behind the token, the token is false, and promises nothing. A false token
- * costs that wait and a quorum, never the answer. The token of the answer still has it: the shards that took
- * it over would tell it again.
+ * costs a quorum, never the answer; and that wait only if the log will soon reach it, for else there is none.
+ * The token of the answer still has it: the shards that took it over would tell it again.
  */
 #ifndef DKV_FRONT_READS_H
 #define DKV_FRONT_READS_H

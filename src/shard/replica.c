@@ -224,6 +224,7 @@ static void replica_on_role(struct replica *r, uint64_t now_ms)
     group_status(r->group, &r->status);
     const struct group_status *is = &r->status;
     if (is->role != was.role || is->term != was.term || is->leader != was.leader) {
+        r->told = 0; /* the next leader goes on from the log, which may be far behind that */
         replica_requeue_reads(r);
     }
     if (is->role != ROLE_LEADER && was.role == ROLE_LEADER) {

@@ -21,13 +21,14 @@ struct watchers {
  * side, or most of its time would be spent waiting for memory. */
 struct replica {
     struct group *group;
-    bool changed;     /* the state, since the last turn */
-    bool doubt;       /* the state is in doubt: quarantine */
-    bool expiring;    /* an entry that ends what is due is on its way */
-    bool expire_more; /* the last one left some */
-    uint32_t level;   /* feature level of the node's map */
-    uint64_t memory;  /* what the state took at the last turn, */
-    uint64_t due;     /* and the log time when the next of its keys or locks ends; UINT64_MAX: none does */
+    bool changed;       /* the state, since the last turn */
+    bool doubt;         /* the state is in doubt: quarantine */
+    bool expiring;      /* an entry that ends what is due is on its way */
+    bool expire_behind; /* the last one left some, */
+    bool expire_more;   /* and the pause after it has not begun */
+    uint32_t level;     /* feature level of the node's map */
+    uint64_t memory;    /* what the state took at the last turn, */
+    uint64_t due;       /* and the log time when the next of its keys or locks ends; UINT64_MAX: none does */
     uint64_t leads_since_ms; /* when this term's leadership became ready */
     uint64_t leads_from;     /* log time then */
     uint64_t unsaved;        /* newest journal batch with something of this group; 0: all is durable */

@@ -10,12 +10,13 @@
 
 #define PROPOSE_MAX 256u /* commands of one group_propose */
 
-/* Entries that expire keys: one at a time. While there is more to do a pause follows each, in which the loop
+/* Entries that expire keys: one at a time, as long as that keeps up. While there is more to do a pause follows each, in which the loop
  * serves others; else so many ms of expiries share one entry, which is far below the 50 ms in which a key is
  * to be proposed once it is due. Measured with scripts/expire-many: with entries of 256 keys, each 20 ms, the
  * writes of that second took twice as long at the median. */
 #define EXPIRE_PAUSE_MS    1u
 #define EXPIRE_GATHER_MS   5u
+#define EXPIRE_LATE_MS     50u /* one entry more at a time for each so many ms that a backlog is late */
 #define NOTE_TIME_LEAST_MS 1000u
 #define NOTE_TIME_MOST_MS  3600000u
 #define EXPIRE_WAIT_MS     1000u /* one that is not applied by then is forgotten, and another one proposed */
@@ -132,6 +133,7 @@ static void replica_on_expired(struct replica_write *op, dkv_err err)
     struct link *item;
     r->expiring = false;
     r->expire_more = err == DKV_OK && op->result.more;
+    r->expire_behind = r->expire_more;
     list_detach(&r->late, &late);
     while ((item = list_pop(&late)) != NULL) {
         struct replica_write *w = CONTAINER(item, struct replica_write, link);
@@ -180,6 +182,29 @@ static void replica_expire(struct replica *r, uint64_t now_ms)
     r->expiring = true;
     r->expire_not_before = now_ms + EXPIRE_GATHER_MS;
     replica_write(r, &r->expire);
+}
+
+/* Writes may bring keys faster than one entry a round trip takes them, and leases wait in the same line. Nobody
+ * waits for these entries: the one of replica_expire() follows them. */
+static void replica_expire_backlog(struct replica *r, uint64_t now_ms)
+{
+    struct slice slices[PROPOSE_MAX];
+    uint64_t log_time = replica_stamp(r, now_ms);
+    uint64_t n = r->expire_behind && log_time > r->due ? (log_time - r->due) / EXPIRE_LATE_MS : 0;
+    if (n == 0 || replica_is_choked(r)) {
+        return;
+    }
+    n = n < PROPOSE_MAX ? n : PROPOSE_MAX;
+    struct command c = replica_command(r, &r->expire, log_time);
+    buf_reset(&r->scratch);
+    command_encode(&c, &r->scratch);
+    for (uint64_t i = 0; i < n; i++) {
+        slices[i] = buf_slice(&r->scratch);
+    }
+    uint64_t first;
+    if (group_propose(r->group, now_ms, slices, n, &first) == DKV_OK) {
+        replica_drain(r, now_ms);
+    }
 }
 
 /* ---- proposals ----------------------------------------------------------------------------------------- */
@@ -315,6 +340,7 @@ void replica_turn(struct replica *r, uint64_t now_ms)
     }
     if (now_ms >= replica_expiry_deadline(r)) {
         replica_expire(r, now_ms);
+        replica_expire_backlog(r, now_ms);
     }
     while (r->status.ready && !r->status.transferring && !list_empty(&r->queue) && !replica_is_choked(r) &&
            replica_propose(r, now_ms)) {

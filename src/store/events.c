@@ -36,15 +36,19 @@ struct events {
     size_t room;               /* bytes for more events behind those it has */
 };
 
-struct events *events_new(uint32_t shards)
+uint64_t events_bytes_max(uint32_t shards)
 {
     uint64_t share = EVENTS_BYTES_ALL / shards;
+    return share > EVENTS_BYTES_MAX ? EVENTS_BYTES_MAX : share < EVENTS_BYTES_MIN ? EVENTS_BYTES_MIN : share;
+}
+
+struct events *events_new(uint32_t shards)
+{
     struct events *e = mem_zalloc(1, sizeof *e);
     if (e == NULL) {
         return NULL;
     }
-    e->bytes_max = share > EVENTS_BYTES_MAX ? EVENTS_BYTES_MAX : share;
-    e->bytes_max = share < EVENTS_BYTES_MIN ? EVENTS_BYTES_MIN : e->bytes_max;
+    e->bytes_max = events_bytes_max(shards);
     e->tree = tree_new();
     if (e->tree == NULL) {
         events_free(e);

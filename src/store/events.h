@@ -25,6 +25,9 @@ struct events; /* opaque */
 /* The ring of one of so many shards, the same number for all replicas: of many shards each has a small one.
  * NULL: no memory. */
 struct events *events_new(uint32_t shards);
+
+/* What such a ring holds when it is full; in memory it may take twice as much. */
+uint64_t events_bytes_max(uint32_t shards);
 void events_free(struct events *e);
 struct tree *events_tree(struct events *e);
 uint64_t events_memory(const struct events *e); /* about what it takes */

@@ -206,6 +206,11 @@ uint64_t state_keys(const struct state *s)
     return tree_keys(s->keys);
 }
 
+uint64_t state_locks(const struct state *s)
+{
+    return tree_keys(s->locks);
+}
+
 uint64_t state_bytes(const struct state *s)
 {
     return tree_bytes(s->keys);

@@ -104,6 +104,7 @@ void state_add_to_token(const struct state *s, struct token *token);
 uint64_t state_index(const struct state *s);    /* last applied */
 uint64_t state_log_time(const struct state *s); /* ms; that of the last command applied */
 uint64_t state_keys(const struct state *s);
+uint64_t state_locks(const struct state *s);
 uint64_t state_bytes(const struct state *s);  /* of keys and values */
 uint64_t state_memory(const struct state *s); /* about what all tables take, with all around them */
 

@@ -102,6 +102,8 @@ wait_until 10 "the warning" logged 'event=reload_ignored settings=vnodes reason=
 expect_out OK put_bytes k 131072
 expect_out OK ctl put elevenbytes v
 
+logged 'event=memory_small max_memory=1048576' || fail "the log does not warn of a limit that is so small"
+
 say "over --max-memory puts are refused with 8, reads and deletes served, until there is room"
 fill() { local i; for ((i = 0; i < 20; i++)); do put_bytes "m$i" 100000 || return; done; }
 expect 8 fill

@@ -1,4 +1,5 @@
 /* test_ops.c - every operation on the keys of one shard, through every kind of node, and what is refused. */
+#include "proto/txn.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
@@ -287,6 +288,64 @@ START_TEST(a_follower_knows_what_is_left_also_after_a_long_silence)
 }
 END_TEST
 
+/* The old leader's clock had run far ahead of the log, from which the new one goes on. */
+START_TEST(a_follower_forgets_the_clock_of_a_former_leader)
+{
+    struct world *w = running(5, 1);
+    struct asked a;
+    struct request p = put("k", "v");
+    struct request g = get("k", READ_LINEARIZABLE);
+    pass_ms(w, 20000);
+    for (uint32_t node = 1; node <= 5; node++) {
+        ask(w, node, &g, &a);
+    }
+    uint32_t former = world_leader(w, 1);
+    world_kill(w, former, false);
+    pass_ms(w, 3000);
+    p.ttl_ms = 10000;
+    ask(w, former % 5 + 1, &p, &a);
+    pass_ms(w, 500);
+    g.consistency = READ_STALE;
+    for (uint32_t node = 1; node <= 5; node++) {
+        if (node != former) {
+            ask(w, node, &g, &a);
+            ck_assert_uint_ge(a.reply.ttl_ms, 9000);
+        }
+    }
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_lease_does_not_wait_long_behind_many_keys_that_are_due)
+{
+    enum { BATCHES = 200, KEYS = 500 };
+    struct world *w = running_large(3, 1);
+    struct asked a;
+    pass_ms(w, 3000);
+    uint64_t due_ms = w->now_ms + 60000;
+    for (unsigned b = 0; b < BATCHES; b++) {
+        struct buf body = {0};
+        txn_put_counts(&body, &(struct txn_counts){.then_ops = KEYS});
+        for (unsigned k = 0; k < KEYS; k++) {
+            char key[16];
+            snprintf(key, sizeof key, "k%u", b * KEYS + k);
+            txn_put_op(&body, &(struct txn_op){
+                                  .kind = TXN_PUT, .key = slice_str(key), .ttl_ms = due_ms - w->now_ms});
+        }
+        ask(w, 1, &(struct request){.op = OP_MPUT, .value = buf_slice(&body)}, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+        buf_fini(&body);
+    }
+    struct request lock = {.op = OP_LOCK, .key = slice_str("l"), .ttl_ms = due_ms - w->now_ms + 200};
+    ask(w, 1, &lock, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    pass_ms(w, due_ms - w->now_ms + 2000);
+    ask(w, 1, &lock, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    world_free(w);
+}
+END_TEST
+
 /* ---- refusals ----------------------------------------------------------------------------------------- */
 
 /* A key of another shard than that one. */
@@ -543,6 +602,30 @@ START_TEST(who_watches_sees_what_is_pushed_out_in_the_same_turn)
 }
 END_TEST
 
+/* Whoever clears up may want a lock for that, but locks are no way round the limit. */
+START_TEST(over_the_memory_limit_a_shard_has_only_so_many_locks)
+{
+    struct world *w = running(1, 1);
+    struct asked a;
+    char name[16];
+    struct request lock = {.op = OP_LOCK, .ttl_ms = 600000};
+    router_set_limits(w->hosts[1].router, &(struct router_limits){.memory = 1});
+    uint64_t token = 0;
+    for (unsigned i = 0; i <= SHARD_LOCKS_FEW; i++) {
+        snprintf(name, sizeof name, "l%u", i);
+        lock.key = slice_str(name);
+        ask(w, 1, &lock, &a);
+        ck_assert_int_eq(a.reply.err, i < SHARD_LOCKS_FEW ? DKV_OK : DKV_LIMIT);
+        token = i == 0 ? a.reply.id : token;
+    }
+    lock.key = slice_str("l0");
+    lock.number = token; /* keep it */
+    ask(w, 1, &lock, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    world_free(w);
+}
+END_TEST
+
 Suite *ops_suite(void)
 {
     Suite *s = suite_create("ops");
@@ -554,12 +637,15 @@ Suite *ops_suite(void)
     tcase_add_test(t, a_prefix_goes_batch_by_batch_of_the_shard_named);
     tcase_add_test(t, what_is_left_of_a_time_to_live_is_no_more_than_was_given_and_never_nothing);
     tcase_add_test(t, a_follower_knows_what_is_left_also_after_a_long_silence);
+    tcase_add_test(t, a_follower_forgets_the_clock_of_a_former_leader);
+    tcase_add_test(t, a_lease_does_not_wait_long_behind_many_keys_that_are_due);
     tcase_add_test(t, what_would_need_two_shards_is_refused_and_told_of_tags);
     tcase_add_test(t, a_body_that_is_none_is_refused_before_the_log);
     tcase_add_test(t, a_write_with_parts_that_do_not_fit_is_refused_and_stops_nobody);
     tcase_add_test(t, the_limits_of_puts_hold_for_all_that_may_add_a_key);
     tcase_add_test(t, a_transaction_that_reads_too_much_does_nothing_and_says_so);
     tcase_add_test(t, over_the_memory_limit_what_only_deletes_goes_on);
+    tcase_add_test(t, over_the_memory_limit_a_shard_has_only_so_many_locks);
     tcase_add_test(t, before_the_level_that_knows_them_new_operations_are_refused_at_the_node_asked);
     tcase_add_test(t, who_watches_sees_what_is_pushed_out_in_the_same_turn);
     suite_add_tcase(s, t);

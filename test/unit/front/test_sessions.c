@@ -518,8 +518,7 @@ static void read_beyond_the_log(struct someone *r, uint32_t node, const char *ke
     ck_assert_msg(r->a.reply.err == DKV_OK, "node %u: %s", node, r->a.detail);
     ck_assert_str_eq(r->a.value, value);
     ck_assert_int_eq(r->a.reply.consistency, READ_LINEARIZABLE);
-    ck_assert_uint_ge(r->w->now_ms - begun, WORLD_ELECTION_MS / 2);
-    ck_assert_uint_le(r->w->now_ms - begun, WORLD_ELECTION_MS);
+    ck_assert_uint_lt(r->w->now_ms - begun, WORLD_ELECTION_MS / 4);
 }
 
 /* One client says of shard 2 what nobody can have seen; shard 1 tells it to all that come after. */
