@@ -241,13 +241,14 @@ static void reads_wait(struct router_call *call, struct replica *replica, struct
     bool first = reads_can_stray(call, &op) && call->strays == 0 && !call->request.forwarded;
     bool half = first && now < call->patience_ms;
     op.deadline_ms = half ? now + (call->patience_ms - now) / 2 : call->patience_ms;
-    if (half && op.wait == WAIT_APPLIED &&
-        op.index - state_index(replica_state(replica)) > GROUP_INFLIGHT_ENTRIES) {
-        op.deadline_ms = now; /* this replica is far behind, or the token is false */
-    }
     op.cb = reads_on_ready;
     call->read = op;
     router_enter(call, STAGE_READ);
+    if (half && op.wait == WAIT_APPLIED &&
+        op.index - state_index(replica_state(replica)) > GROUP_INFLIGHT_ENTRIES) {
+        reads_stray(call); /* this replica is far behind, or the token is false */
+        return;
+    }
     replica_read(replica, &call->read);
 }
 
