@@ -30,9 +30,10 @@
 #define EXIT_CONFIG 2
 #define EXIT_IN_USE 5
 
-#define MEMORY_PERCENT 80u /* of the machine's memory, when --max-memory does not say */
-#define FILES_RESERVED 64u /* open files that are neither a client's connection nor a link */
-#define FILES_PER_NODE 8u  /* links in both directions, and those that are just being made */
+#define MEMORY_PERCENT  80u  /* of the machine's memory, when --max-memory does not say */
+#define FILES_RESERVED  64u  /* open files that are neither a client's connection nor a link */
+#define FILES_PER_NODE  8u   /* links in both directions, and those that are just being made */
+#define FILES_STRANGERS 512u /* at the peer port, silent or refused: asked for, but no condition */
 
 #define DIAL_TIMEOUT_MS  1000u
 #define DRAIN_MS_MIN     100u /* requests on their way to us still get an answer */
@@ -193,7 +194,7 @@ static uint32_t server_fit_conns(const struct options *o)
 {
     uint64_t wanted = o->settings.max_conns;
     uint64_t other = FILES_RESERVED + (uint64_t)FILES_PER_NODE * o->map->node_count;
-    uint64_t files = machine_files(wanted + server_web_conns((uint32_t)wanted) + other);
+    uint64_t files = machine_files(wanted + server_web_conns((uint32_t)wanted) + other + FILES_STRANGERS);
     uint64_t fit = files <= other ? 0 : (files - other) * 2 / 3;
     if (fit >= wanted) {
         return (uint32_t)wanted;

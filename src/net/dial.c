@@ -4,13 +4,11 @@
  * is tried in turn (dial_next); the first that connects is handed over (dial_on_connect).
  *
  * What can go wrong: no such name, no address answers, no memory: the callback gets NULL, and whether every
- * address refused. The time runs out, or net_stop(): the callback gets NULL, and a lookup goes on without its
+ * address refused. net_stop(): the callback gets NULL, and a lookup goes on without its
  * dial. The callback always fires from the loop: a failure within net_dial() itself is left to the timer.
  *
- * A lookup outlives its dial because nothing can stop a thread that waits for a name server, and the next
- * dial of the same address takes it over. Else names that nobody answers for would fill the half of the pool
- * that lookups may use, in front of names that somebody does, and a name server slower than the dials would
- * never be heard. */
+ * The time limit is for each address, or one that is silent would hide those behind it for good. A lookup has
+ * the resolver's own limits: nothing can stop a thread that waits for a name server. */
 #include "net/net_internal.h"
 
 #include "base/log.h"
@@ -21,9 +19,8 @@
 
 struct lookup {
     struct net_thing thing; /* first */
-    struct link link;       /* in net->lookups */
     struct address of;
-    struct net_dial *dial; /* NULL: it gave up */
+    struct net_dial *dial; /* NULL: it was stopped */
     uv_getaddrinfo_t req;
 };
 
@@ -32,6 +29,7 @@ struct net_dial {
     struct net *net;
     net_dial_cb cb; /* NULL: it was called */
     void *ctx;
+    uint64_t timeout_ms;
     uv_timer_t timer;
     struct lookup *lookup;       /* in the pool; NULL: none */
     struct tcp *tcp;             /* the attempt under way; NULL: none */
@@ -79,9 +77,19 @@ static void dial_finish(struct net_dial *d, struct stream *s)
     cb(d->ctx, s, refused);
 }
 
+static void dial_next(struct net_dial *d);
+
 static void dial_on_timeout(uv_timer_t *timer)
 {
-    dial_finish(timer->data, NULL);
+    struct net_dial *d = timer->data;
+    if (d->tcp == NULL || d->next == NULL) {
+        dial_finish(d, NULL);
+        return;
+    }
+    d->failed = true;
+    tcp_close(d->tcp, DKV_CANCELED);
+    d->tcp = NULL;
+    dial_next(d);
 }
 
 /* An attempt ended without a connection. An address to which this host has no way at all (IPv6, mostly) says
@@ -92,8 +100,6 @@ static void dial_note(struct net_dial *d, int rc)
     d->refused = d->refused || rc == UV_ECONNREFUSED;
     d->failed = d->failed || (rc != UV_ECONNREFUSED && !no_way);
 }
-
-static void dial_next(struct net_dial *d);
 
 /* Two ends of one socket: the kernel may give a caller on this host the very port it calls, if nobody
  * listens. */
@@ -111,7 +117,7 @@ static bool dial_is_self(struct tcp *t)
 static void dial_on_connect(uv_connect_t *req, int status)
 {
     if (status == UV_ECANCELED) {
-        return; /* its stream is being closed by dial_stop() or net_stop(); the dial may be gone */
+        return; /* its stream is being closed, and the dial may be gone */
     }
     struct net_dial *d = req->data;
     struct stream *s = NULL;
@@ -147,6 +153,8 @@ static dkv_err dial_try(struct net_dial *d, const struct sockaddr *to)
         tcp_close(d->tcp, net_error(rc));
         d->tcp = NULL;
         dial_note(d, rc);
+    } else {
+        uv_timer_start(&d->timer, dial_on_timeout, d->timeout_ms, 0);
     }
     return net_error(rc);
 }
@@ -171,7 +179,6 @@ static void lookup_on_done(uv_getaddrinfo_t *req, int status, struct addrinfo *f
     if (status < 0) {
         log_debug("event=lookup_failed host=%s reason=\"%s\"", l->of.host, uv_strerror(status));
     }
-    list_remove(&l->link);
     net_thing_gone(&l->thing);
     if (d == NULL) {
         uv_freeaddrinfo(found);
@@ -190,8 +197,9 @@ static void lookup_stop(struct net_thing *thing)
     (void)uv_cancel((uv_req_t *)&l->req);
 }
 
-static dkv_err lookup_new(struct net *n, const struct address *of, struct lookup **out)
+static dkv_err lookup_new(struct net_dial *d, const struct address *of)
 {
+    struct net *n = d->net;
     struct lookup *l = mem_zalloc(1, sizeof *l);
     if (l == NULL) {
         return DKV_NO_MEMORY;
@@ -206,42 +214,15 @@ static dkv_err lookup_new(struct net *n, const struct address *of, struct lookup
     }
     l->of = *of;
     net_thing_init(n, &l->thing, lookup_stop, true);
-    list_push(&n->lookups, &l->link);
-    *out = l;
+    l->dial = d;
+    d->lookup = l;
     return DKV_OK;
-}
-
-/* One that its dial has left; NULL: none. Linear; at most one for each dial of the same time, that is, one
- * for each peer. */
-static struct lookup *lookup_find_left(struct net *n, const struct address *of)
-{
-    for (struct link *i = n->lookups.next; i != &n->lookups; i = i->next) {
-        struct lookup *l = CONTAINER(i, struct lookup, link);
-        if (l->dial == NULL && l->of.port == of->port && strcmp(l->of.host, of->host) == 0) {
-            return l;
-        }
-    }
-    return NULL;
 }
 
 static bool dial_is_numeric(const struct address *to, struct sockaddr_storage *out)
 {
     return uv_ip4_addr(to->host, to->port, (struct sockaddr_in *)out) == 0 ||
            uv_ip6_addr(to->host, to->port, (struct sockaddr_in6 *)out) == 0;
-}
-
-static dkv_err dial_begin(struct net_dial *d, const struct address *to)
-{
-    if (dial_is_numeric(to, &d->numeric)) {
-        return dial_try(d, (const struct sockaddr *)&d->numeric);
-    }
-    d->lookup = lookup_find_left(d->net, to);
-    dkv_err err = d->lookup != NULL ? DKV_OK : lookup_new(d->net, to, &d->lookup);
-    if (err == DKV_OK) {
-        ensure(d->lookup != NULL);
-        d->lookup->dial = d;
-    }
-    return err;
 }
 
 dkv_err net_dial(struct net *n, const struct address *to, uint64_t timeout_ms, net_dial_cb cb, void *ctx)
@@ -256,10 +237,14 @@ dkv_err net_dial(struct net *n, const struct address *to, uint64_t timeout_ms, n
     d->net = n;
     d->cb = cb;
     d->ctx = ctx;
+    d->timeout_ms = timeout_ms;
     uv_timer_init(&n->loop, &d->timer);
     d->timer.data = d;
     net_thing_init(n, &d->thing, dial_stop, true);
-    bool begun = dial_begin(d, to) == DKV_OK;
-    uv_timer_start(&d->timer, dial_on_timeout, begun ? timeout_ms : 1, 0);
+    dkv_err err = dial_is_numeric(to, &d->numeric) ? dial_try(d, (const struct sockaddr *)&d->numeric)
+                                                   : lookup_new(d, to);
+    if (err != DKV_OK) {
+        uv_timer_start(&d->timer, dial_on_timeout, 1, 0);
+    }
     return DKV_OK;
 }

@@ -189,10 +189,11 @@ static dkv_err listener_bind(const struct address *at, int *fd)
         return rc == EAI_MEMORY ? DKV_NO_MEMORY : DKV_CONFIG;
     }
     *fd = -1;
-    for (const struct addrinfo *a = found; a != NULL && *fd < 0; a = a->ai_next) {
+    int number = 0; /* a port in use is no reason to take it at another address: callers would reach either */
+    for (const struct addrinfo *a = found; a != NULL && *fd < 0 && number != EADDRINUSE; a = a->ai_next) {
         *fd = listener_socket(a);
+        number = errno;
     }
-    int number = errno;
     freeaddrinfo(found);
     if (*fd >= 0) {
         return DKV_OK;

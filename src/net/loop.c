@@ -123,7 +123,6 @@ struct net *net_new(void)
         return NULL;
     }
     list_init(&n->things);
-    list_init(&n->lookups);
     list_init(&n->lingering);
     uv_prepare_init(&n->loop, &n->turn);
     n->turn.data = n;

@@ -142,7 +142,8 @@ static void accepted_send_refuse(struct accepted *a, dkv_err err, struct slice d
     refuse_encode(&refuse, &body);
     bool sent = accepted_say(a, FRAME_REFUSE, &body);
     buf_fini(&body);
-    accepted_end(a, sent);
+    accepted_end(a,
+                 sent && a->peers->streams <= ACCEPTED_GREETING_MAX); /* or a flood takes every descriptor */
 }
 
 static void accepted_welcome(struct accepted *a, bool knew)

@@ -206,7 +206,7 @@ static struct serving *serve_take_place(struct snapshots *s, uint32_t to, const 
 static struct serving *serve_open(struct snapshots *s, uint32_t to, const struct snapshot_fetch *f)
 {
     const struct snapshot_marked *m = snapshots_marked(s, &f->id);
-    if (m == NULL || m->words.hash != f->hash || f->id.index == 0) {
+    if (m == NULL || m->words.hash != f->hash || f->id.index == 0 || f->offset >= m->words.bytes) {
         serve_refuse(s, to, f);
         return NULL;
     }
@@ -236,7 +236,7 @@ void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch
         serve_make_room(s); /* it asks again */
         return;
     }
-    if (v->busy) {
+    if (v->busy || f->offset >= v->bytes) { /* nothing could be read there, as if the file were damaged */
         return;
     }
     struct snapshot_marked *m = snapshots_marked(s, &f->id);

@@ -11,7 +11,6 @@
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <semaphore.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -507,71 +506,46 @@ START_TEST(a_bad_name_is_a_failed_dial)
 }
 END_TEST
 
-/* The resolver, as libuv finds it: "slow.test" is this host, but says so only when told to. */
+/* The resolver, as libuv finds it: "slow.test" is this host, but says so only when told to;
+ * "two.test" is 127.0.0.1 and 127.0.0.2. */
 #define SLOW_NAME "slow.test"
+#define TWO_NAME  "two.test"
 typedef int (*resolve_fn)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
 static sem_t slow_answers;
-static atomic_int slow_lookups;
 
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved ones */
 int getaddrinfo(const char *node, const char *service, const struct addrinfo *want, struct addrinfo **found)
 {
     resolve_fn resolve = (resolve_fn)dlsym(RTLD_NEXT, "getaddrinfo");
     if (node != NULL && strcmp(node, SLOW_NAME) == 0) {
-        atomic_fetch_add(&slow_lookups, 1);
         while (sem_wait(&slow_answers) != 0) { /* interrupted */
         }
         node = "127.0.0.1";
     }
+    if (node != NULL && strcmp(node, TWO_NAME) == 0) {
+        int rc = resolve("127.0.0.1", service, want, found);
+        return rc != 0 ? rc : resolve("127.0.0.2", service, want, &(*found)->ai_next);
+    }
     return resolve(node, service, want, found);
 }
 
-static int slow_dials_left;
-
-/* Dial again and again in less time than the lookup takes; at last let it end. */
-static void slow_dial_again(void *ctx, struct stream *s, bool refused)
+static void slow_answer(void *ctx)
 {
     (void)ctx;
-    (void)refused;
-    struct address slow = {.host = SLOW_NAME, .port = at.port};
-    ck_assert_ptr_null(s);
-    slow_dials_left--;
-    if (slow_dials_left > 0) {
-        ck_assert_int_eq(net_dial(net, &slow, 10, slow_dial_again, NULL), DKV_OK);
-        return;
-    }
-    ck_assert_int_eq(net_dial(net, &slow, 5000, on_dialed, NULL), DKV_OK);
     sem_post(&slow_answers);
 }
 
-START_TEST(a_lookup_slower_than_its_dial_serves_the_next_one)
+START_TEST(a_lookup_may_take_longer_than_a_dial)
 {
     on_both = check_names;
     sem_init(&slow_answers, 0, 0);
-    slow_lookups = 0;
-    slow_dials_left = 5;
     struct address slow = {.host = SLOW_NAME, .port = at.port};
-    ck_assert_int_eq(net_dial(net, &slow, 10, slow_dial_again, NULL), DKV_OK);
+    net_timer_set(net_timer_new(net, slow_answer, NULL), net_now_ms(net) + 700);
+    ck_assert_int_eq(net_dial(net, &slow, 500, on_dialed, NULL), DKV_OK);
     net_run(net);
-    ck_assert_int_eq(slow_lookups, 1);
     ck_assert_int_eq(client.closed, 1);
 }
 END_TEST
-
-static void dial_another_name(void *ctx, struct stream *s, bool refused)
-{
-    (void)ctx;
-    (void)refused;
-    ck_assert_ptr_null(s);
-    slow_dials_left--;
-    struct address next = {.host = SLOW_NAME, .port = at.port};
-    if (slow_dials_left > 0) {
-        ck_assert_int_eq(net_dial(net, &next, 10, dial_another_name, NULL), DKV_OK);
-        return;
-    }
-    next = (struct address){.host = "localhost", .port = at.port};
-    ck_assert_int_eq(net_dial(net, &next, 5000, on_dialed, NULL), DKV_OK);
-}
 
 static void check_names_and_answer(void)
 {
@@ -583,12 +557,10 @@ START_TEST(a_name_nobody_answers_for_does_not_keep_others_waiting)
 {
     on_both = check_names_and_answer;
     sem_init(&slow_answers, 0, 0);
-    slow_lookups = 0;
-    slow_dials_left = 5;
     struct address slow = {.host = SLOW_NAME, .port = at.port};
-    ck_assert_int_eq(net_dial(net, &slow, 10, dial_another_name, NULL), DKV_OK);
+    ck_assert_int_eq(net_dial(net, &slow, 10, on_dial_failed, NULL), DKV_OK);
+    ck_assert_int_eq(net_dial(net, &(struct address){"localhost", at.port}, 5000, on_dialed, NULL), DKV_OK);
     net_run(net);
-    ck_assert_int_eq(slow_lookups, 1);
     ck_assert_int_eq(client.closed, 1);
 }
 END_TEST
@@ -619,6 +591,41 @@ START_TEST(a_dial_nobody_answers_is_given_up)
     for (int i = 0; i < 4; i++) {
         close(callers[i]);
     }
+}
+END_TEST
+
+static void stop_when_dialed(void *ctx, struct stream *s, bool refused)
+{
+    (void)refused;
+    *(bool *)ctx = s != NULL && strncmp(s->peer, "127.0.0.2:", strlen("127.0.0.2:")) == 0;
+    net_stop(net);
+}
+
+START_TEST(a_silent_address_does_not_hide_the_next_one)
+{
+    int callers[4];
+    struct address deaf;
+    struct net_listener *second;
+    bool reached = false;
+    int fd = deaf_listener(&deaf, callers, 4);
+    ck_assert_int_eq(net_listen(net, &(struct address){"127.0.0.2", deaf.port}, on_accept, NULL, &second),
+                     DKV_OK);
+    ck_assert_int_eq(net_dial(net, &(struct address){TWO_NAME, deaf.port}, 500, stop_when_dialed, &reached),
+                     DKV_OK);
+    net_run(net);
+    ck_assert(reached);
+    close(fd);
+    for (int i = 0; i < 4; i++) {
+        close(callers[i]);
+    }
+}
+END_TEST
+
+START_TEST(a_port_in_use_is_not_taken_at_another_address_of_the_name)
+{
+    struct net_listener *second = NULL;
+    struct address both = {.host = TWO_NAME, .port = at.port};
+    ck_assert_int_eq(net_listen(net, &both, on_accept, NULL, &second), DKV_ADDRESS_IN_USE);
 }
 END_TEST
 
@@ -774,7 +781,9 @@ Suite *tcp_suite(void)
     tcase_add_test(t, a_refused_dial_is_told_once_and_as_such);
     tcase_add_test(t, every_address_of_a_name_must_refuse);
     tcase_add_test(t, a_bad_name_is_a_failed_dial);
-    tcase_add_test(t, a_lookup_slower_than_its_dial_serves_the_next_one);
+    tcase_add_test(t, a_lookup_may_take_longer_than_a_dial);
+    tcase_add_test(t, a_silent_address_does_not_hide_the_next_one);
+    tcase_add_test(t, a_port_in_use_is_not_taken_at_another_address_of_the_name);
     tcase_add_test(t, a_name_nobody_answers_for_does_not_keep_others_waiting);
     tcase_add_test(t, a_dial_nobody_answers_is_given_up);
     tcase_add_test(t, a_dial_under_way_at_the_stop_is_told);
