@@ -1,11 +1,14 @@
 /* log.c - one line per event, handed to the kernel whole so that lines of threads and processes do not mix.
- */
+ *
+ * What can go wrong: nobody reads stderr. One line waits for LOG_WAIT_MS; from then on lines are counted and
+ * dropped until there is room, for a node must not stand still with its log collector. */
 #include "base/log.h"
 
 #include "base/log_json.h"
 #include "base/text.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -14,7 +17,9 @@
 
 #define LOG_MESSAGE_MAX 1024
 #define LOG_PREFIX_MAX  64 /* the time and the level */
+#define LOG_WAIT_MS     100
 
+static atomic_ulong log_dropped;
 static atomic_int log_level_now = LOG_INFO;
 static atomic_int log_form_now = LOG_TEXT;
 
@@ -108,27 +113,56 @@ static size_t log_put_event(enum log_form form, const char *text, size_t len, ch
     return len;
 }
 
+static void log_write(enum log_level level, const char *text, size_t len)
+{
+    enum log_form form = (enum log_form)atomic_load_explicit(&log_form_now, memory_order_relaxed);
+    char line[LOG_PREFIX_MAX + LOG_JSON_BYTES(LOG_MESSAGE_MAX) + 2];
+    size_t n = log_put_prefix(form, level, line);
+    n += log_put_event(form, text, len, line + n);
+    line[n] = '\n';
+    /* There is nowhere to report that stderr is gone. */
+    ssize_t written = write(STDERR_FILENO, line, n + 1);
+    (void)written;
+}
+
+/* Can a line be written without waiting long? */
+static bool log_has_room(void)
+{
+    struct pollfd p = {.fd = STDERR_FILENO, .events = POLLOUT};
+    int wait_ms = atomic_load(&log_dropped) > 0 ? 0 : LOG_WAIT_MS;
+    return poll(&p, 1, wait_ms) > 0;
+}
+
+static void log_tell_dropped(void)
+{
+    char text[64];
+    unsigned long dropped = atomic_exchange(&log_dropped, 0);
+    if (dropped > 0) {
+        log_write(LOG_WARN, text,
+                  (size_t)snprintf(text, sizeof text, "event=log_dropped lines=%lu", dropped));
+    }
+}
+
 void log_line(enum log_level level, const char *format, ...)
 {
     if (!log_is_on(level)) {
         return;
     }
     int saved_errno = errno;
-    enum log_form form = (enum log_form)atomic_load_explicit(&log_form_now, memory_order_relaxed);
     char text[LOG_MESSAGE_MAX + 1];
-    char line[LOG_PREFIX_MAX + LOG_JSON_BYTES(LOG_MESSAGE_MAX) + 2];
-
     va_list args;
     va_start(args, format);
     int len = vsnprintf(text, sizeof text, format, args);
     va_end(args);
     ensure(len >= 0);
 
-    size_t n = log_put_prefix(form, level, line);
-    n += log_put_event(form, text, len > LOG_MESSAGE_MAX ? LOG_MESSAGE_MAX : (size_t)len, line + n);
-    line[n] = '\n';
-    /* There is nowhere to report that stderr is gone. */
-    ssize_t written = write(STDERR_FILENO, line, n + 1);
-    (void)written;
+    if (atomic_load(&log_dropped) > 0 && log_has_room()) {
+        log_tell_dropped();
+    }
+    if (log_has_room()) {
+        log_write(level, text, len > LOG_MESSAGE_MAX ? LOG_MESSAGE_MAX : (size_t)len);
+    } else {
+        atomic_fetch_add(&log_dropped, 1);
+    }
     errno = saved_errno;
 }

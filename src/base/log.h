@@ -23,7 +23,8 @@ bool log_is_on(enum log_level level);
 void log_set_form(enum log_form form);
 dkv_err log_parse_form(struct slice s, enum log_form *out) MUST_CHECK; /* text json */
 
-/* format begins with "event=..."; no newline. At most 1,024 bytes are kept. One write(2) per line. */
+/* format begins with "event=..."; no newline. At most 1,024 bytes are kept. One write(2) per line;
+ * while stderr takes nothing, lines are dropped, and event=log_dropped says afterwards how many. */
 void log_line(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* For what may come very often: true once a second at most. *last_ms is when it was; 0: never yet. */

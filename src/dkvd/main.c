@@ -34,6 +34,7 @@ int main(int argc, char **argv)
     struct options options;
     struct buf text = {0};
     int code;
+    net_hold_reloads();
     net_fill_descriptors();
     mem_abort_when_out();
     mem_for_much_data();

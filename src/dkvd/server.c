@@ -326,7 +326,9 @@ static void server_on_signal(void *ctx, int number)
     }
 #endif
     if (number == SIGHUP) {
-        server_reload(s);
+        if (s->stop != STOP_CLOSE) { /* else what it would set is gone */
+            server_reload(s);
+        }
         return;
     }
     uint64_t now_ms = net_now_ms(s->net);

@@ -110,6 +110,19 @@ static void net_bound_lookups(void)
     setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);
 }
 
+static void net_hold_hangups(int how)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGHUP);
+    pthread_sigmask(how, &set, NULL);
+}
+
+void net_hold_reloads(void)
+{
+    net_hold_hangups(SIG_BLOCK);
+}
+
 struct net *net_new(void)
 {
     struct net *n = mem_zalloc(1, sizeof *n);
@@ -155,6 +168,9 @@ void net_stop(struct net *n)
     uv_close((uv_handle_t *)&n->linger_timer, NULL);
     for (int i = 0; n->has_signals && i < NET_SIGNALS; i++) {
         uv_close((uv_handle_t *)&n->signals[i], NULL);
+    }
+    if (n->has_signals) {
+        (void)signal(SIGHUP, SIG_IGN); /* libuv has just made it fatal again */
     }
 }
 
@@ -283,6 +299,7 @@ void net_on_signal(struct net *n, void (*cb)(void *ctx, int number), void *ctx)
             log_error("event=signal_failed number=%d reason=\"%s\"", net_signal_numbers[i], uv_strerror(rc));
         }
     }
+    net_hold_hangups(SIG_UNBLOCK);
 }
 
 dkv_err net_random(void *into, size_t n)

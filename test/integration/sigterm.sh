@@ -52,6 +52,18 @@ for shard in "${led[@]}"; do
     [[ $shard == 0 ]] || expect_out "after $shard" ctl get "${KEY_OF[$shard]}"
 done
 
+say "SIGHUP ends no node, from its first moment to its last"
+node_stop "$victim"
+node_start "$victim"
+holds_lock() { [[ $(<"$DIR/$victim/LOCK") == "${PIDS[$victim]}"* ]]; }
+until holds_lock || process_is_gone "${PIDS[$victim]}"; do :; done # no pause: it is to be hit while it starts
+while kill -HUP "${PIDS[$victim]}" 2>/dev/null; do read -rt 0.001 <> <(:) || true; done &
+OTHERS+=("$!")
+wait_until 20 "$victim to serve again" serves_itself "$victim" "${KEY_OF[1]}"
+node_stop "$victim"
+node_start "$victim"
+wait_until 20 "$victim to serve again" serves_itself "$victim" "${KEY_OF[1]}"
+
 say "a node without standard input, output and error leaves in order, too"
 node_stop "$victim"
 printf '#!/bin/sh\nexec "%s" "$@" <&- >&- 2>&-\n' "${DKVD:-$BIN/dkvd}" >"$DIR/closed"

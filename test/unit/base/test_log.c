@@ -4,6 +4,7 @@
 #include "base/log.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -154,6 +155,28 @@ START_TEST(a_closed_stderr_is_ignored_and_errno_kept)
 }
 END_TEST
 
+START_TEST(lines_that_nobody_reads_are_counted_and_hold_nobody_up)
+{
+    enum { LINES = 10000 };
+    int from = catch_stderr();
+    for (int i = 0; i < LINES; i++) {
+        log_info("event=one");
+    }
+    unsigned taken = 0;
+    for (struct pollfd p = {.fd = from, .events = POLLIN}; poll(&p, 1, 0) > 0;) {
+        for (size_t i = read_caught(from); i > 0; i--) {
+            taken += caught[i - 1] == '\n';
+        }
+    }
+    log_info("event=again");
+    read_caught(from);
+    char want[64];
+    snprintf(want, sizeof want, "warn event=log_dropped lines=%u\n", LINES - taken);
+    ck_assert_ptr_nonnull(strstr(caught, want));
+    ck_assert_ptr_nonnull(strstr(caught, "info event=again\n"));
+}
+END_TEST
+
 START_TEST(levels_are_parsed_strictly)
 {
     static const struct {
@@ -187,6 +210,7 @@ Suite *log_suite(void)
     tcase_add_test(cases, the_longest_line_has_room_as_json);
     tcase_add_test(cases, forms_are_parsed_strictly);
     tcase_add_test(cases, a_closed_stderr_is_ignored_and_errno_kept);
+    tcase_add_test(cases, lines_that_nobody_reads_are_counted_and_hold_nobody_up);
     tcase_add_test(cases, levels_are_parsed_strictly);
     suite_add_tcase(suite, cases);
     return suite;
