@@ -13,6 +13,7 @@
  * outlive it (local.h, bound). */
 #include "dkvctl/chaos.h"
 
+#include "dkvctl/child.h"
 #include "dkvctl/judge.h"
 #include "dkvctl/output.h"
 #include "dkvctl/session.h"
@@ -202,7 +203,7 @@ static dkv_err course_open(struct course *o, struct chaos *c)
     for (size_t i = 0; i < CHAOS_SIGNALS; i++) {
         uv_signal_init(&o->loop, &o->signals[i]);
         o->signals[i].data = c;
-        if (numbers[i] != SIGHUP || signal(SIGHUP, SIG_IGN) != SIG_IGN) { /* else nohup(1) has started us */
+        if (numbers[i] != SIGHUP || !child_is_nohup()) {
             uv_signal_start(&o->signals[i], course_on_signal, numbers[i]);
         }
     }

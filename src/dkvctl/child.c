@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define CHILD_BOUND     "dkvctl-bound" /* argv[0] of this program before it becomes another one */
+#define CHILD_NOHUP     "dkvctl-nohup" /* the same, and that one ignores SIGHUP */
 #define CHILD_PID_BYTES 16u
 
 char **child_command(int *argc, char **argv)
@@ -129,11 +130,20 @@ static int child_refuse(const char *program, int err)
     return err == UV_ENOENT ? 127 : 126;
 }
 
+bool child_is_nohup(void)
+{
+    struct sigaction now;
+    return sigaction(SIGHUP, NULL, &now) == 0 && now.sa_handler == SIG_IGN;
+}
+
 void child_become(int argc, char **argv)
 {
     char parent[CHILD_PID_BYTES];
-    if (argc < 3 || strcmp(argv[0], CHILD_BOUND) != 0) {
+    if (argc < 3 || (strcmp(argv[0], CHILD_BOUND) != 0 && strcmp(argv[0], CHILD_NOHUP) != 0)) {
         return;
+    }
+    if (strcmp(argv[0], CHILD_NOHUP) == 0) {
+        (void)signal(SIGHUP, SIG_IGN); /* libuv has set every signal back */
     }
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* nobody would be left to repeat a SIGTERM */
     snprintf(parent, sizeof parent, "%d", (int)getppid());
@@ -149,13 +159,14 @@ void child_become(int argc, char **argv)
 static char **child_bound_words(const struct child *c, char *parent)
 {
     static char name[] = CHILD_BOUND;
+    static char nohup[] = CHILD_NOHUP;
     size_t n = 0;
     while (c->argv[n] != NULL) {
         n++;
     }
     char **list = mem_zalloc(n + 3, sizeof *list);
     if (list != NULL) {
-        list[0] = name;
+        list[0] = child_is_nohup() ? nohup : name;
         list[1] = parent;
         memcpy(list + 2, c->argv, n * sizeof *list);
     }

@@ -49,6 +49,9 @@ int child_start(struct child *c, uv_loop_t *loop);
 /* First of all in main(): become the bound program, if this process was started for that. Else it returns. */
 void child_become(int argc, char **argv);
 
+/* This process ignores SIGHUP, as nohup(1) has it; then so does a bound program. */
+bool child_is_nohup(void);
+
 /* While it runs. */
 void child_signal(struct child *c, int number);
 

@@ -74,10 +74,10 @@ static int cluster_open(struct ctl *ctl, struct arg_input *in, int operands, con
     return code == CTL_GO ? cluster_load(ctl, dir, l) : code;
 }
 
-/* What a cluster up holds while it is at work. */
+/* What a cluster up holds while it is at work. No node has a file of that name, so none is taken for one. */
 static bool cluster_lock_path(const char *dir, char out[PATH_MAX])
 {
-    return snprintf(out, PATH_MAX, "%s/LOCK", dir) < PATH_MAX;
+    return snprintf(out, PATH_MAX, "%s/cluster.lock", dir) < PATH_MAX;
 }
 
 /* ---- status ------------------------------------------------------------------------------------------- */

@@ -186,7 +186,9 @@ static void lock_watch_signals(struct holder *h, uv_loop_t *loop)
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         uv_signal_init(loop, &h->signals[i]);
         h->signals[i].data = h;
-        uv_signal_start(&h->signals[i], lock_on_signal, numbers[i]);
+        if (numbers[i] != SIGHUP || !child_is_nohup()) {
+            uv_signal_start(&h->signals[i], lock_on_signal, numbers[i]);
+        }
         h->handles++;
     }
 }

@@ -20,8 +20,9 @@ struct watching {
     struct ctl *ctl;
     struct request req;
     struct token cursor;
-    struct buf encoded; /* of the cursor, for the request */
-    char **argv;        /* of the command to run; NULL: events are printed */
+    struct buf encoded;    /* of the cursor, for the request */
+    char **argv;           /* of the command to run; NULL: events are printed */
+    struct child *running; /* that command; NULL: none is */
     struct pack_doc *doc;
     bool started; /* a node has answered */
     bool told;    /* that no node answers */
@@ -100,9 +101,11 @@ static int watch_run(struct watching *w, const struct watched *e)
     child_set(&c, "DKV_KEY", e->key);
     child_set(&c, "DKV_VERSION", slice_str(version));
     int code = child_start(&c, loop);
+    w->running = &c;
     while (!c.gone) {
         uv_run(loop, UV_RUN_ONCE);
     }
+    w->running = NULL;
     child_fini(&c);
     return code == 0 ? c.code : code;
 }
@@ -243,10 +246,14 @@ static void watch_step(struct watching *w)
     }
 }
 
-/* Called at Ctrl-C: nothing is at risk. */
+/* Called at Ctrl-C: nothing is at risk. The cursor stands before the event of a command that is cut short. */
 static bool watch_on_interrupt(void *ctx)
 {
-    watch_tell_cursor(ctx);
+    struct watching *w = ctx;
+    if (w->running != NULL) {
+        child_signal(w->running, SIGTERM);
+    }
+    watch_tell_cursor(w);
     return false;
 }
 

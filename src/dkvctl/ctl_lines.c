@@ -38,8 +38,10 @@ int ctl_run_line(struct ctl *ctl, struct slice line, bool *done)
     } else if (words.argc > 1) {
         struct ctl own = *ctl;
         own.in_lines = true;
+        own.command = NULL;
         code = ctl_run_line_words(&own, &words);
         ctl->session = own.session;
+        ctl->command = own.command;
         if (own.request_id_text == ctl->request_id_text) { /* else the line's own, which is over with it */
             ctl->request_id = own.request_id;
             ctl->request_id_known = own.request_id_known;
@@ -76,6 +78,12 @@ static int ctl_refuse_line(void)
     return err_exit_code(DKV_TOO_LARGE);
 }
 
+/* NOT_FOUND is one. The same code of a program that was run, or of a recovery with losses, is a failure. */
+static bool ctl_is_answer(const struct ctl_command *c, int code)
+{
+    return code == CTL_EXIT_MISSING && c->run != cmd_lock && c->run != cmd_watch && c->run != cmd_recover;
+}
+
 int ctl_run_batch(struct ctl *ctl)
 {
     struct input in = {.fd = STDIN_FILENO};
@@ -91,7 +99,7 @@ int ctl_run_batch(struct ctl *ctl)
             break;
         }
         int code = err == DKV_OK ? ctl_run_line(&own, line, &done) : ctl_refuse_line();
-        bool failed = code != 0 && code != CTL_EXIT_MISSING; /* NOT_FOUND is an answer */
+        bool failed = code != 0 && !ctl_is_answer(own.command, code);
         if (failed) {
             out_error("line %lu failed%s", number, ctl->keep_going ? "" : ", stopped (--keep-going goes on)");
             first = first != 0 ? first : code;

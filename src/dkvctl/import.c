@@ -14,11 +14,14 @@
 #include "dkvctl/import_internal.h"
 #include "dkvctl/output.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define IMPORT_STEPS_MAX 4096u /* without a turn of the loop */
 
 /* ---- lines -------------------------------------------------------------------------------------------- */
 
@@ -128,7 +131,11 @@ static bool import_step(struct import *m)
 static void import_loop(struct import *m, uv_loop_t *loop)
 {
     for (;;) {
-        while (!m->report->stopped && import_step(m)) {
+        for (unsigned n = 1; !m->report->stopped && import_step(m); n++) {
+            if (n % IMPORT_STEPS_MAX == 0) {
+                uv_run(loop,
+                       UV_RUN_NOWAIT); /* lines that are all refused never wait, but Ctrl-C is to be heard */
+            }
         }
         if (m->busy == 0 && (m->report->stopped || m->ended)) {
             return;
@@ -181,8 +188,10 @@ static void import_run(struct import *m, uv_loop_t *loop)
 {
     struct stat st = {0};
     /* What epoll does not take (files, devices) can be read without waiting long. */
+    int flags = fcntl(m->in.fd, F_GETFL);
     m->polled =
         fstat(m->in.fd, &st) == 0 && !S_ISREG(st.st_mode) && uv_poll_init(loop, &m->poll, m->in.fd) == 0;
+    (void)fcntl(m->in.fd, F_SETFL, flags); /* libuv has made it non-blocking, also for whoever shares it */
     uint64_t begun_us = session_now_us();
     progress_begin(&m->progress, m->ctl, "keys", import_size(&st, m->in.fd), begun_us);
     uv_timer_init(loop, &m->tick);

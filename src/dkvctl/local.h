@@ -1,7 +1,7 @@
 /* local.h - a cluster on this machine: its settings in DIR/cluster.conf, its nodes n1, n2, ... as processes.
  *
  *   DIR/cluster.conf   name=value lines; "flag" may come more than once
- *   DIR/LOCK           held by a `cluster up` at work
+ *   DIR/cluster.lock   held by a `cluster up` at work
  *   DIR/n1/log         stderr of the node, appended
  *   DIR/n1/LOCK        held by the process that was started, from before it becomes dkvd
  *   DIR/n1/data        its data directory; the process that holds data/LOCK is the node

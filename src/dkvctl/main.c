@@ -40,6 +40,7 @@ int main(int argc, char **argv)
     struct ctl ctl = {.timeout_given_ms = UINT64_MAX, .max_stale_given_ms = UINT64_MAX};
     net_fill_descriptors();
     signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN);
     setenv("RES_OPTIONS", "timeout:2 attempts:1",
            0); /* the process cannot end before its last lookup: 10 s if unbounded */
     int code = main_run(&ctl, argc, argv);

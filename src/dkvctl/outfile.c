@@ -73,12 +73,39 @@ static bool outfile_look(struct outfile *f, struct stat *st)
     return true;
 }
 
+/* The open descriptor that a name stands for, as in a shell; -1: none. */
+static int outfile_descriptor(const char *path)
+{
+    static const char *const folders[] = {"/dev/fd/", "/proc/self/fd/"};
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
+        uint64_t fd;
+        size_t n = strlen(folders[i]);
+        if (strncmp(path, folders[i], n) == 0 && text_parse_u64(slice_str(path + n), &fd) == DKV_OK &&
+            fd <= INT_MAX) {
+            return (int)fd;
+        }
+    }
+    return strcmp(path, "/dev/stdout") == 0   ? STDOUT_FILENO
+           : strcmp(path, "/dev/stderr") == 0 ? STDERR_FILENO
+                                              : -1;
+}
+
+static int outfile_take(struct outfile *f, int fd)
+{
+    f->out = fd < 0 ? NULL : fdopen(fd, "w");
+    return f->out == NULL ? outfile_refuse(f) : 0;
+}
+
 int outfile_open(struct outfile *f)
 {
     struct stat st;
     if (strcmp(f->path, "-") == 0) {
         f->out = stdout;
         return 0;
+    }
+    int given = outfile_descriptor(f->path);
+    if (given >= 0) { /* the file behind it is the caller's, who may append to it */
+        return outfile_take(f, fcntl(given, F_DUPFD_CLOEXEC, 0));
     }
     bool there = outfile_look(f, &st);
     bool in_place = there && !S_ISREG(st.st_mode);
@@ -92,8 +119,7 @@ int outfile_open(struct outfile *f)
     }
     int fd = in_place ? open(f->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, f->mode)
                       : outfile_make(f, there ? st.st_mode & 0777 : f->mode);
-    f->out = fd < 0 ? NULL : fdopen(fd, "w");
-    return f->out == NULL ? outfile_refuse(f) : 0;
+    return outfile_take(f, fd);
 }
 
 /* The disk begins with what there is. Else the sync at the end would have all of it at once, and whatever

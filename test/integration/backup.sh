@@ -80,10 +80,10 @@ say "what cannot be written leaves the file as it was, and nothing beside it"
 mkdir "$DIR/out"
 echo before >"$DIR/out/file"
 expect 1 ctl backup /dev/full
-expect 1 bash -c "trap '' XFSZ; ulimit -f 1000; exec '$BIN/dkvctl' -e '$ENDPOINTS' backup --rate 0 '$DIR/out/file'"
+expect 1 bash -c "ulimit -f 1000; exec '$BIN/dkvctl' -e '$ENDPOINTS' backup --rate 0 '$DIR/out/file'"
 [[ $ERR == *'the file is as it was'* ]] || fail "said $ERR"
 ln -s out/file "$DIR/latest"
-expect 1 bash -c "trap '' XFSZ; ulimit -f 1000; exec '$BIN/dkvctl' -e '$ENDPOINTS' backup --rate 0 '$DIR/latest'"
+expect 1 bash -c "ulimit -f 1000; exec '$BIN/dkvctl' -e '$ENDPOINTS' backup --rate 0 '$DIR/latest'"
 expect_out before cat "$DIR/out/file"
 expect 5 "$BIN/dkvctl" -e "127.0.0.1:$((PORT_BASE + 31))" -t 300ms backup "$DIR/out/file"
 "$BIN/dkvctl" -e "$ENDPOINTS" backup --rate 1M "$DIR/out/file" 2>/dev/null &

@@ -174,6 +174,14 @@ expect 1 ctl import "$DIR/nowhere"
 [[ $ERR == *"$DIR/nowhere: No such file"* ]] || fail "the file is not named: $ERR"
 expect 1 ctl export --output-file /dev/full
 
+say "what dkvctl shares with its caller stays as it was: a file that is appended to, a pipe that blocks"
+expect_out OK ctl put shared:1 x
+echo before >"$DIR/appended"
+{ ctl export shared: --output-file /dev/stdout && echo after; } >>"$DIR/appended"
+[[ $(<"$DIR/appended") == before$'\n{'*shared:1*$'}\n'after ]] || fail "the file has: $(<"$DIR/appended")"
+flags=$(printf 'shared:2\tx\n' | { ctl import - >/dev/null && awk '/^flags/ { print $2 }' /proc/self/fdinfo/0; })
+((!(flags & 04000))) || fail "standard input is left non-blocking"
+
 say "without a quorum nothing is stored, and each line is told"
 node_kill n2
 node_kill n3

@@ -92,7 +92,7 @@ EOF
 for signal in KILL STOP; do
     DKVD=$DIR/dkvd cluster up -n 1 "${ports[@]}" >/dev/null 2>&1 &
     wait_until 20 "the node's script to begin" test -s "$DIR/begun"
-    read -r up _ <"$here/LOCK"
+    read -r up _ <"$here/cluster.lock"
     kill "-$signal" "$up"
     expect 0 cluster down
     [[ $ERR == *'n1 is down'* ]] || fail "the node is not found: $ERR"
@@ -105,10 +105,20 @@ expect 0 cluster up -n 3 "${ports[@]}"
 expect 0 cluster pause n2
 expect 0 cluster pause n3
 cluster up >/dev/null 2>&1 &
-wait_until 20 "up to be at work" test -s "$here/LOCK"
+wait_until 20 "up to be at work" test -s "$here/cluster.lock"
 expect 0 cluster down
 [[ $(grep -c 'is down$' <<<"$ERR") == 3 && $ERR == *'a cluster up was at work'* ]] || fail "not each is stopped once: $ERR"
 wait $! || [[ $? == 137 ]] || fail "up was not ended"
+rm -rf "$here"
+
+say "down in the directory of a node ends nothing"
+expect 0 cluster up -n 1 "${ports[@]}"
+read -r node _ <"$here/n1/data/LOCK"
+for wrong in "$here/n1" "$here/n1/data"; do
+    "$BIN/dkvctl" cluster down --dir "$wrong" 2>/dev/null || true
+    ! process_is_gone "$node" || fail "down in $wrong has ended the node"
+done
+expect 0 cluster down
 rm -rf "$here"
 
 say "nodes whose directory is removed end, which makes room for others"

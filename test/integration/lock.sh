@@ -21,6 +21,13 @@ expect 126 ctl lock "$lock" -- /dev/null
 expect 2 ctl lock "$lock"
 expect 2 ctl lock "$lock" --ttl 0s -- true
 
+# Among commands a line each, its 3 is no missing key.
+expect 3 ctl <<<"lock $lock -- sh -c 'exit 3'"$'\n''put never yes'
+expect 3 ctl get never
+
+# Under nohup a hangup ends neither the holder nor its command.
+expect_out alive nohup "$BIN/dkvctl" -e "$ENDPOINTS" -q lock "$lock" -- sh -c 'kill -HUP $PPID $$; sleep 0.2; echo alive'
+
 # Each holder writes two lines; between them no other may.
 hold() { # WHO
     local i

@@ -99,6 +99,10 @@ expect 0 ctl put w:large gone --ttl 1s
 expect 7 ctl watch w:large --since "$cursor" -- sh -c 'echo "$DKV_EVENT $DKV_VERSION"; [ "$DKV_EVENT" != EXPIRE ] || exit 7'
 [[ $(tail -n 1 <<<"$OUT") == "EXPIRE "* && $(wc -l <<<"$OUT") == 3 ]] || fail "a key with a time to live was watched as: $OUT"
 
+# The command ends with its watch.
+expect 143 ctl watch w:large --since "$cursor" -- sh -c "echo \$\$ >'$DIR/handler'; kill \$PPID; exec sleep 60 >&- 2>&-"
+wait_until 10 "the command to end" process_is_gone "$(<"$DIR/handler")"
+
 expect 2 ctl watch w:large --since rubbish
 expect 2 ctl watch
 expect 2 ctl watch a --prefix b
