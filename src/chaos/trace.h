@@ -97,8 +97,8 @@ void trace_begin(struct tracer *t, enum trace_kind kind, uint64_t now);
 void trace_pulse_key(struct tracer *t, uint32_t shard);
 
 /* When all is over: make the read of the i-th key that single operations write ready, as trace_begin() does,
- * and behind them that of all accounts,
- * so that the history ends with what is there. False: there are no more. */
+ * and behind them that of all accounts, so that the history ends with what is there. False: there are no
+ * more. */
 bool trace_back(struct tracer *t, uint64_t i, uint64_t now);
 
 /* Its answer is in t->call.reply: write its lines. */

@@ -202,8 +202,7 @@ bool info_check(const struct router *r, unsigned i, struct info_check *out)
     return true;
 }
 
-/* The first check that fails, or one without a reason. */
-static void info_first_failure(const struct router *r, struct info_check *check)
+void info_first_failure(const struct router *r, struct info_check *check)
 {
     for (unsigned i = 0; check->reason.len == 0 && info_check(r, i, check); i++) {
     }

@@ -23,4 +23,7 @@ struct info_check {
 };
 bool info_check(const struct router *r, unsigned i, struct info_check *out);
 
+/* The first of them that fails, or one without a reason. */
+void info_first_failure(const struct router *r, struct info_check *check);
+
 #endif

@@ -209,7 +209,6 @@ static bool watch_has_credit(struct watch *w)
 
 struct watch_walk {
     struct watch_part *part;
-    struct replica_watch filter;
     bool stopped; /* before the end: the answer has enough of this shard, or the credit is used up */
 };
 
@@ -219,7 +218,8 @@ static bool watch_visit(void *ctx, const struct event *event)
     struct watch_part *part = walk->part;
     struct watch *w = part->watch;
     size_t cost = WATCH_STEP_COST + event->key.len;
-    if (replica_watch_wants(&walk->filter, event->key)) {
+    const struct request *q = &w->call->request;
+    if (q->by_prefix ? slice_has_prefix(event->key, q->key) : slice_eq(event->key, q->key)) {
         struct watched e = {.kind = (enum watched_kind)event->kind,
                             .key = event->key,
                             .value = event->value,
@@ -255,8 +255,7 @@ static bool watch_collect(struct watch_part *part, const struct state *state)
 {
     struct watch *w = part->watch;
     const struct events *events = state_events(state);
-    struct watch_walk walk = {
-        .part = part, .filter = {.key = w->call->request.key, .by_prefix = w->call->request.by_prefix}};
+    struct watch_walk walk = {.part = part};
     part->err = DKV_OK;
     if (events_begun(events) &&
         !events_each(events, part->place.index, part->place.ordinal, watch_visit, &walk)) {

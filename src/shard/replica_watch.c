@@ -10,11 +10,6 @@
 
 #define WATCHERS_ROOM_MIN 8u
 
-bool replica_watch_wants(const struct replica_watch *w, struct slice key)
-{
-    return w->by_prefix ? slice_has_prefix(key, w->key) : slice_eq(key, w->key);
-}
-
 /* ---- the row ------------------------------------------------------------------------------------------ */
 
 /* By key; of one key first those for whom it is a prefix; then as they came. */

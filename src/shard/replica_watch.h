@@ -29,9 +29,6 @@ struct replica_watch {
     struct link link;   /* private: among the woken */
 };
 
-/* Does it want events of that key? */
-bool replica_watch_wants(const struct replica_watch *w, struct slice key);
-
 /* The callback fires at most once, after this has returned. DKV_NO_MEMORY: never. */
 dkv_err replica_watch(struct replica *r, struct replica_watch *w) MUST_CHECK;
 

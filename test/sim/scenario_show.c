@@ -206,8 +206,7 @@ static void act_health(struct scenario *s, uint32_t node)
         scenario_say(s, "that node is down");
         return;
     }
-    for (unsigned i = 0; check.reason.len == 0 && info_check(h->router, i, &check); i++) {
-    }
+    info_first_failure(h->router, &check);
     scenario_say(s, "%s", check.reason.len == 0 ? "healthy" : buf_text(&check.reason));
     buf_fini(&check.reason);
 }

@@ -2,7 +2,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "shard/node_internal.h"
-#include "shard/snapshots.h"
+#include "shard/snapshots_internal.h"
 #include "sim/world.h"
 #include "unit/front/suites.h"
 
@@ -290,6 +290,26 @@ START_TEST(nothing_new_is_no_reason_for_another_snapshot)
     node_snapshot_all(world->hosts[1].node);
     pass(1000);
     ck_assert_uint_eq(stats_at(1)->taken, 2);
+    world_free(world);
+}
+END_TEST
+
+START_TEST(a_question_beyond_its_end_does_not_make_a_file_a_damaged_one)
+{
+    begin(3, 3);
+    fill(FEW);
+    snapshot_now(1);
+    struct snapshots *s = world->hosts[1].node->snapshots;
+    struct snapshot_fetch f = {.id = s->marked[SHARD].id, .hash = s->marked[SHARD].words.hash, .length = 10};
+    uint64_t taken = stats_at(1)->taken;
+    static const uint64_t offsets[] = {NEVER, 0, NEVER}; /* before and after it has a place */
+    for (size_t i = 0; i < sizeof offsets / sizeof offsets[0]; i++) {
+        f.offset = offsets[i];
+        serve_fetch(s, 2, &f, world->now_ms);
+        pass(200);
+    }
+    ck_assert_uint_eq(stats_at(1)->served, 1);
+    ck_assert_uint_eq(stats_at(1)->taken, taken);
     world_free(world);
 }
 END_TEST
@@ -653,6 +673,7 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, a_crash_at_any_step_of_a_snapshot_loses_nothing);
     tcase_add_loop_test(t, a_disk_that_fails_costs_an_attempt_and_nothing_else, 0, 2);
     tcase_add_test(t, nothing_new_is_no_reason_for_another_snapshot);
+    tcase_add_test(t, a_question_beyond_its_end_does_not_make_a_file_a_damaged_one);
     tcase_add_test(t, when_the_memory_is_nearly_full_a_short_log_goes_too);
     tcase_add_test(t, overwriting_for_long_keeps_the_directories_small);
     tcase_add_loop_test(t, a_node_whose_snapshot_is_missing_or_damaged_does_not_start, 0, 2);
