@@ -153,6 +153,11 @@ static bool conn_is_done(const struct conn *c)
     return c->inflight == 0 && door_unsent(c) == 0 && c->turn_bytes < TURN_BYTES_MAX;
 }
 
+static bool conn_has_enough(const struct conn *c)
+{
+    return door_is_full(c) || c->in.len > REQUEST_BYTES_MAX;
+}
+
 static void conn_pause(struct conn *c, bool pause)
 {
     if (pause != c->paused && c->stream != NULL) {
@@ -184,7 +189,7 @@ static void conn_on_data(struct stream *s, struct slice bytes)
     if (!buf_ok(&c->in)) {
         door_break(c);
     }
-    if (c->in.len > REQUEST_BYTES_MAX) {
+    if (conn_has_enough(c)) {
         conn_pause(c, true); /* more may be there, and would be read within this turn */
     }
     door_count_bytes(c);
@@ -289,6 +294,22 @@ void door_accept(struct door *d, struct stream *s)
 
 /* ---- turns -------------------------------------------------------------------------------------------- */
 
+/* What a long request has left behind takes no more memory than it counts for. */
+static void conn_fit_input(struct conn *c)
+{
+    if (c->in.len == 0) {
+        buf_reset_within(&c->in, INPUT_BYTES_KEPT);
+    } else if (c->in.cap > INPUT_BYTES_KEPT && c->in.cap / 4 > c->in.len) {
+        struct buf rest = {0};
+        buf_put(&rest, buf_slice(&c->in));
+        buf_fini(&c->in);
+        c->in = rest;
+        if (!buf_ok(&rest)) {
+            door_break(c);
+        }
+    }
+}
+
 /* Requests that waited because the connection was full. */
 static void conn_resume(struct conn *c)
 {
@@ -296,10 +317,8 @@ static void conn_resume(struct conn *c)
     if (c->in.len > 0 && !door_is_full(c) && !c->broken) {
         buf_consume(&c->in, conn_parse(c, buf_slice(&c->in)));
     }
-    if (c->in.len == 0) {
-        buf_reset_within(&c->in, INPUT_BYTES_KEPT);
-    }
-    conn_pause(c, door_is_full(c) || c->in.len > REQUEST_BYTES_MAX);
+    conn_fit_input(c);
+    conn_pause(c, conn_has_enough(c));
     if (c->ended && !c->broken && conn_is_done(c)) {
         door_break(c); /* what is left is the beginning of a request, if anything */
     }

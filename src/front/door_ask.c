@@ -41,6 +41,7 @@ static void conn_count_ask(struct ask *ask)
     list_push(&c->asks, &ask->link);
     c->inflight++;
     c->inflight_bytes += ask->weight;
+    c->parked_bytes += ask->copy.len;
     c->door->inflight++;
 }
 
@@ -51,6 +52,7 @@ static void conn_drop_ask(struct ask *ask)
     list_remove(&ask->link);
     c->inflight--;
     c->inflight_bytes -= ask->weight;
+    c->parked_bytes -= ask->copy.len;
     c->waiting_bytes -= ask->waiting.len;
     c->door->inflight--;
     door_touch(c);
@@ -88,6 +90,7 @@ void ask_go(struct ask *ask)
         door_note_writer(ask->conn->door, ask->conn);
     }
     ask->state = ASK_SENT;
+    ask->conn->parked_bytes -= ask->copy.len;
     ask->call.cb = conn_on_reply;
     ask->call.proto = ask->conn->protocol->proto;
     router_submit(ask->conn->door->router, &ask->call);
@@ -285,6 +288,10 @@ static void conn_on_reply(struct router_call *call, const struct reply *reply)
 {
     struct ask *ask = CONTAINER(call, struct ask, call);
     struct conn *c = ask->conn;
+    c->parked_bytes += ask->copy.len;
+    if (ask->answer_bytes > 0) {
+        door_touch(c); /* others may have been put off for the room that was kept for this one */
+    }
     c->expected_bytes -= ask->answer_bytes;
     ask->answer_bytes = 0;
     if (c->stream == NULL || op_is_change(call->request.op) || conn_has_room(c, ask, reply->value.len)) {

@@ -128,6 +128,7 @@ struct conn {
     struct link asks; /* in flight */
     uint32_t inflight;
     size_t inflight_bytes;
+    size_t parked_bytes;   /* of requests in flight that the router does not have */
     size_t waiting_bytes;  /* of answers before their turn */
     uint32_t later;        /* asks that are to be sent again */
     size_t expected_bytes; /* that those sent again will take */

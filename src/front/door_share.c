@@ -4,7 +4,8 @@
  *   above                     each may have SHARE_BYTES_TIGHT, or one long request and one long answer
  *   above the bound           the one that has let go of nothing for longest is closed (client eviction)
  *
- * A client that reads what it asks for is thus slowed down first, and closed last. */
+ * A client that reads what it asks for is thus slowed down first, and closed last: when more long requests
+ * or answers are under way than the bound has room for, one for each client. */
 #include "front/door_internal.h"
 
 #include "base/log.h"
@@ -22,16 +23,16 @@ size_t door_share(const struct door *d, size_t most)
     return d->taken_bytes > door_bytes_max(d) / 2 ? SHARE_BYTES_TIGHT : most;
 }
 
-/* What closing it would give back. A request that the router has stays, so that has a bound of its own for
- * them, and one is not counted here. */
+/* What closing it would give back, or keep from coming. A request that the router has would stay: those have a
+ * bound of their own there, and one is not counted here. */
 static size_t conn_taken_bytes(const struct conn *c)
 {
     if (c->stream == NULL || c->evicted) {
         return 0;
     }
-    size_t input = c->in.len > 0 ? c->in.cap : 0;
     size_t pipeline = c->inflight_bytes > REQUEST_BYTES_MAX ? c->inflight_bytes - REQUEST_BYTES_MAX : 0;
-    size_t bytes = input + pipeline + c->waiting_bytes + door_unsent(c);
+    size_t requests = pipeline > c->parked_bytes ? pipeline : c->parked_bytes;
+    size_t bytes = c->in.len + requests + c->waiting_bytes + door_unsent(c);
     return bytes > SHARE_BYTES_FREE ? bytes : 0;
 }
 

@@ -16,7 +16,8 @@
  * writes of that second took twice as long at the median. */
 #define EXPIRE_PAUSE_MS    1u
 #define EXPIRE_GATHER_MS   5u
-#define EXPIRE_LATE_MS     50u /* one entry more at a time for each so many ms that a backlog is late */
+#define EXPIRE_LATE_MS     50u /* one entry more at a time for each so many ms that a backlog is late, */
+#define EXPIRE_ENTRIES_MAX 64u /* and so many more at most */
 #define NOTE_TIME_LEAST_MS 1000u
 #define NOTE_TIME_MOST_MS  3600000u
 #define EXPIRE_WAIT_MS     1000u /* one that is not applied by then is forgotten, and another one proposed */
@@ -188,13 +189,13 @@ static void replica_expire(struct replica *r, uint64_t now_ms)
  * waits for these entries: the one of replica_expire() follows them. */
 static void replica_expire_backlog(struct replica *r, uint64_t now_ms)
 {
-    struct slice slices[PROPOSE_MAX];
+    struct slice slices[EXPIRE_ENTRIES_MAX];
     uint64_t log_time = replica_stamp(r, now_ms);
     uint64_t n = r->expire_behind && log_time > r->due ? (log_time - r->due) / EXPIRE_LATE_MS : 0;
     if (n == 0 || replica_is_choked(r)) {
         return;
     }
-    n = n < PROPOSE_MAX ? n : PROPOSE_MAX;
+    n = n < EXPIRE_ENTRIES_MAX ? n : EXPIRE_ENTRIES_MAX;
     struct command c = replica_command(r, &r->expire, log_time);
     buf_reset(&r->scratch);
     command_encode(&c, &r->scratch);

@@ -269,6 +269,57 @@ START_TEST(clients_that_read_late_get_less_at_a_time_and_lose_nothing)
 }
 END_TEST
 
+/* The share of each turns tight and loose all the time, while reads are put off and sent again. */
+START_TEST(pipelines_of_long_and_short_answers_all_come_to_their_end)
+{
+    enum { READERS = 12, PAIRS = 12 };
+    struct buf text = {0};
+    put_large('a');
+    for (unsigned k = 0; k < PAIRS; k++) {
+        buf_put_text(&text, "*2\r\n$3\r\nGET\r\n$1\r\na\r\n*2\r\n$3\r\nGET\r\n$1\r\nb\r\n");
+    }
+    crowd_call(READERS);
+    for (unsigned i = 0; i < READERS; i++) {
+        guest_send(&crowd[i], buf_slice(&text));
+    }
+    buf_fini(&text);
+    hall_pass(&hall, 10000);
+    for (unsigned i = 0; i < READERS; i++) {
+        ck_assert_uint_eq(crowd[i].heard.len, PAIRS * (LARGE + strlen("$900000\r\n\r\n$-1\r\n")));
+    }
+    crowd_fini(READERS);
+}
+END_TEST
+
+/* The second SET waits for the first, and the router knows nothing of it. */
+START_TEST(a_request_that_waits_at_the_door_counts_there)
+{
+    struct buf text = {0};
+    buf_printf(&text, "SET a x\r\n*4\r\n$3\r\nSET\r\n$1\r\na\r\n$%u\r\n", LARGE);
+    memset(buf_extend(&text, LARGE), 'a', LARGE);
+    buf_put_text(&text, "\r\n$2\r\nNX\r\n");
+    guest.at_door->events->on_data(guest.at_door, buf_slice(&text));
+    buf_fini(&text);
+    ck_assert_uint_gt(hall.door->taken_bytes, LARGE);
+    hear_all();
+    ck_assert_uint_eq(hall.door->taken_bytes, 0);
+}
+END_TEST
+
+START_TEST(a_full_connection_is_not_read_ahead)
+{
+    struct buf text = {0};
+    for (unsigned i = 0; i <= CONN_INFLIGHT_MAX; i++) {
+        buf_printf(&text, "*2\r\n$3\r\nGET\r\n$4\r\n%04u\r\n", i);
+    }
+    guest.at_door->events->on_data(guest.at_door, buf_slice(&text));
+    buf_fini(&text);
+    ck_assert(((const struct conn *)guest.at_door->owner)->paused);
+    hear_all();
+    ck_assert_uint_eq(guest.heard.len, (CONN_INFLIGHT_MAX + 1) * strlen("$-1\r\n"));
+}
+END_TEST
+
 START_TEST(of_too_many_half_sent_requests_the_oldest_are_closed)
 {
     struct buf half = {0};
@@ -285,7 +336,7 @@ START_TEST(of_too_many_half_sent_requests_the_oldest_are_closed)
         closed++;
     }
     ck_assert_uint_le((CROWD - closed) * LARGE, NODE_PART_BYTES_MIN);
-    ck_assert_uint_ge((CROWD - closed) * LARGE, NODE_PART_BYTES_MIN / 3);
+    ck_assert_uint_ge((CROWD - closed) * LARGE, NODE_PART_BYTES_MIN - 2 * LARGE);
     ck_assert_uint_eq(hall.door->evictions, closed);
     put_large('a'); /* it has the oldest connection, and is served */
     guest_send_text(&crowd[CROWD - 1], "\r\n");
@@ -326,6 +377,9 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, who_sends_nothing_more_and_reads_late_hears_everything);
     tcase_add_test(t, a_whole_command_that_waits_for_a_slow_reader_is_no_slow_message);
     tcase_add_test(t, clients_that_read_late_get_less_at_a_time_and_lose_nothing);
+    tcase_add_test(t, pipelines_of_long_and_short_answers_all_come_to_their_end);
+    tcase_add_test(t, a_request_that_waits_at_the_door_counts_there);
+    tcase_add_test(t, a_full_connection_is_not_read_ahead);
     tcase_add_test(t, of_too_many_half_sent_requests_the_oldest_are_closed);
     tcase_add_test(t, long_requests_over_their_bound_are_refused_and_short_ones_taken);
     suite_add_tcase(s, t);
