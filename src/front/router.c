@@ -210,12 +210,32 @@ void router_take_hint(struct router_call *call, const struct reply *reply)
     node_hint(n, call->shard, leader == NULL ? 0 : leader->id);
 }
 
+/* A read at a node without a replica, which hears of no new leader but by asking. */
+static bool router_reads_abroad(const struct router_call *call)
+{
+    enum op op = call->request.op;
+    return (op == OP_GET || op == OP_MGET || op == OP_SCAN) &&
+           node_replica(call->router->config.node, call->shard) == NULL;
+}
+
+/* The next attempt asks who leads, unless that was heard meanwhile. */
+static void router_drop_hint(struct router_call *call, uint32_t node)
+{
+    if (node_leader(call->router->config.node, call->shard) == node) {
+        node_hint(call->router->config.node, call->shard, 0);
+    }
+}
+
 static void router_on_forwarded(struct forward *f, const struct reply *reply)
 {
     struct router_call *call = CONTAINER(f, struct router_call, forward);
     struct router *r = call->router;
     if (reply->node.len == 0) {
-        node_hint(r->config.node, call->shard, 0); /* it did not answer: the next attempt asks who leads */
+        router_drop_hint(call, f->node);
+    }
+    if (router_reads_abroad(call) && router_now(r) >= f->deadline_ms) {
+        uint64_t again_ms = router_now(r) + r->config.election_ms; /* another replica may answer */
+        call->patience_ms = again_ms < call->deadline_ms ? again_ms : call->deadline_ms;
     }
     if (call->request.detour) {
         detour_heard(call, reply);
@@ -226,7 +246,7 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
         return;
     }
     if (reply->err == DKV_UNAVAILABLE && router_now(r) < call->patience_ms) {
-        node_hint(r->config.node, call->shard, 0);
+        router_drop_hint(call, f->node);
         router_wait(call);
         return;
     }
@@ -273,12 +293,13 @@ static uint32_t router_leader_elsewhere(const struct router_call *call)
 }
 
 /* Until when to wait for the other node's answer: it may be frozen, its connections standing. By then the
- * shard has another leader, if it needs one, and a write that may be repeated is. A node with a replica hears
+ * shard has another leader, if it needs one, and a read, or a write that may be repeated, is. A node with a replica hears
  * of that leader, and waits no longer (forwards_moved()). */
 static uint64_t router_attempt_deadline(const struct router_call *call)
 {
     uint64_t end = router_now(call->router) + 2 * call->router->config.election_ms;
-    return once_repeats(call) && end < call->deadline_ms ? end : call->deadline_ms;
+    return (once_repeats(call) || router_reads_abroad(call)) && end < call->deadline_ms ? end
+                                                                                        : call->deadline_ms;
 }
 
 void router_pass_on(struct router_call *call)

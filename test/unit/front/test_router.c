@@ -53,6 +53,25 @@ START_TEST(a_stale_read_at_a_node_without_a_replica_is_passed_on_and_says_so)
 }
 END_TEST
 
+START_TEST(a_node_without_a_replica_reads_past_a_frozen_one)
+{
+    struct world *w = running(5, 1);
+    struct asked a;
+    struct request p = put("k", "v");
+    struct request g = get("k", _i == 0 ? READ_LINEARIZABLE : READ_STALE);
+    ck_assert_ptr_null(map_replica_on(shard_of(w, "k"), 5));
+    ask(w, 5, &p, &a);
+    world_sleep(w, shard_of(w, "k")->replicas[0].node, 60000);
+    for (unsigned i = 0; i < 5; i++) {
+        uint64_t begun = w->now_ms;
+        ask(w, 5, &g, &a);
+        ck_assert_msg(a.reply.err == DKV_OK, "read %u: %s", i, a.detail);
+        ck_assert_uint_lt(w->now_ms - begun, i < 2 ? 4 * WORLD_ELECTION_MS : WORLD_ELECTION_MS / 2);
+    }
+    world_free(w);
+}
+END_TEST
+
 START_TEST(without_a_majority_stale_reads_go_on_and_all_else_is_unavailable)
 {
     struct world *w = running(3, 1);
@@ -477,6 +496,7 @@ Suite *router_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_test(t, any_node_takes_any_request);
     tcase_add_test(t, a_stale_read_at_a_node_without_a_replica_is_passed_on_and_says_so);
+    tcase_add_loop_test(t, a_node_without_a_replica_reads_past_a_frozen_one, 0, 2);
     tcase_add_test(t, without_a_majority_stale_reads_go_on_and_all_else_is_unavailable);
     tcase_add_test(t, who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask_elsewhere);
     tcase_add_test(t, what_all_nodes_are_asked_is_answered_without_a_silent_one_while_its_client_still_waits);
