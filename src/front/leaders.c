@@ -49,6 +49,8 @@ static void leaders_begin_transfer(struct router_call *call, uint32_t to)
         router_wait(call);
     } else if (err == DKV_NOT_FOUND) {
         router_fail(call, DKV_BAD_REQUEST, "that node has no voting replica of the shard");
+    } else if (err == DKV_NO_SPACE) {
+        router_fail(call, err, "the disk of that node is full (--disk-floor)");
     } else if (err == DKV_UNAVAILABLE) {
         router_fail(call, err,
                     to != 0 ? "that node is down, or its replica far behind"

@@ -104,24 +104,28 @@ void node_balance_leaders(struct node *n)
 /* ---- handing over -------------------------------------------------------------------------------------- */
 
 /* The voter with the most of the log among those whose node is up; 0: there is none. One that died when the
- * shard had nothing to do has as much of it as any. */
+ * shard had nothing to do has as much of it as any. One with a full disk would refuse writes: it counts as if it
+ * were no longer close. */
 static uint64_t balance_heir(const struct node *n, struct replica *r)
 {
     const struct map_shard *shard = map_shard(node_map(n), replica_shard(r));
     struct members members = {.n = 0};
     uint64_t best = 0;
-    uint64_t best_match = 0;
+    uint64_t best_worth = 0;
     uint64_t index = 0;
     (void)group_members(replica_group(r), &members, &index); /* a change may be on its way */
     for (size_t i = 0; i < members.n; i++) {
         const struct member *m = &members.at[i];
         const struct map_replica *there = map_replica(shard, m->id);
         uint64_t match = 0;
-        if (m->role == MEMBER_VOTER && m->id != replica_self(r) && there != NULL &&
-            node_is_up(n, there->node) && group_match(replica_group(r), m->id, &match) &&
-            (best == 0 || match > best_match)) {
+        if (m->role != MEMBER_VOTER || m->id == replica_self(r) || there == NULL ||
+            !node_is_up(n, there->node) || !group_match(replica_group(r), m->id, &match)) {
+            continue;
+        }
+        uint64_t worth = node_disk_is_full_at(n, there->node) ? match : match + BALANCE_CLOSE;
+        if (best == 0 || worth > best_worth) {
             best = m->id;
-            best_match = match;
+            best_worth = worth;
         }
     }
     return best;
@@ -157,6 +161,9 @@ dkv_err node_transfer(struct node *n, uint32_t shard, uint32_t to)
     }
     if (heir != NULL && (!node_is_up(n, to) || !balance_is_close(seat, heir->id))) {
         return DKV_UNAVAILABLE;
+    }
+    if (heir != NULL && node_disk_is_full_at(n, to)) {
+        return DKV_NO_SPACE;
     }
     seat->claim.given_ms = now_ms;
     return heir == NULL ? balance_hand_over(n, seat->replica, now_ms)

@@ -95,10 +95,16 @@ struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uin
     return out;
 }
 
+bool node_disk_is_full_at(const struct node *n, uint32_t id)
+{
+    /* Without a floor there are no looks, so nobody would hear that it has room again. */
+    return disk_has_floor(n) && n->health.peers[id].full && node_is_up(n, id);
+}
+
 bool node_majority_is_full(const struct node *n, struct replica *r)
 {
     if (n->health.full_peers == 0 || !disk_has_floor(n)) {
-        return false; /* without a floor there are no looks, so nobody would hear that they have room again */
+        return false;
     }
     uint64_t ids[REPLICAS_MAX];
     const struct map_shard *shard = map_shard(node_map(n), replica_shard(r));
@@ -106,7 +112,7 @@ bool node_majority_is_full(const struct node *n, struct replica *r)
     size_t full = n->health.health == DISK_FULL;
     for (size_t i = 0; i < all; i++) {
         const struct map_replica *voter = map_replica(shard, ids[i]);
-        full += voter != NULL && n->health.peers[voter->node].full && node_is_up(n, voter->node);
+        full += voter != NULL && node_disk_is_full_at(n, voter->node);
     }
     return 2 * full >= all;
 }

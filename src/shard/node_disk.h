@@ -92,6 +92,9 @@ struct disk_voters {
 };
 struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms);
 
+/* That other node is up, and has said last that its disk is full. */
+bool node_disk_is_full_at(const struct node *n, uint32_t id);
+
 /* An append for a replica here: without its entries, if there is no room for them or the disk is far behind.
  * What is left is a heartbeat that vouches for nothing behind prev; the leader sends them again. */
 void node_disk_admit(const struct node *n, const struct replica *r, struct message *m);

@@ -255,6 +255,28 @@ START_TEST(leaders_leave_a_full_disk_and_no_write_is_refused)
 }
 END_TEST
 
+START_TEST(no_leadership_is_handed_to_a_full_disk)
+{
+    struct asked a;
+    char name[8];
+    begin(3, FLOOR);
+    uint32_t leader = world_leader(world, SHARD);
+    uint32_t full = (leader + (uint32_t)_i) % 3 + 1;
+    leave_room(full, FLOOR - 1000);
+    for (int i = 0; i < 30; i++) {
+        ck_assert_int_eq(put_at(leader, "k", &a), DKV_OK);
+        pass_ms(world, 100);
+    }
+    snprintf(name, sizeof name, "n%u", full);
+    ask(world, leader, &(struct request){.op = OP_TRANSFER, .shard = SHARD, .key = slice_str(name)}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_NO_SPACE);
+    ask(world, leader, &(struct request){.op = OP_TRANSFER, .shard = SHARD},
+        &a); /* as a node that ends does */
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    ck_assert_uint_eq(node_leader(world->hosts[leader].node, SHARD), 1 + 2 + 3 - leader - full);
+}
+END_TEST
+
 START_TEST(leaders_stay_and_refuse_where_every_disk_is_full)
 {
     struct asked a;
@@ -667,6 +689,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, a_flood_does_not_make_a_full_disk_well_any_sooner);
     tcase_add_test(t, deletes_on_a_full_disk_make_its_snapshots_smaller);
     tcase_add_test(t, leaders_leave_a_full_disk_and_no_write_is_refused);
+    tcase_add_loop_test(t, no_leadership_is_handed_to_a_full_disk, 0, 2);
     tcase_add_test(t, leaders_stay_and_refuse_where_every_disk_is_full);
     tcase_add_test(t, a_leader_with_room_leaves_its_full_followers_room_for_deletes);
     tcase_add_test(t, the_only_snapshot_that_has_to_be_written_needs_room_but_once);
