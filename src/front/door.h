@@ -13,8 +13,8 @@
  * within CONN_MESSAGE_MS and a millisecond for each of its bytes is closed, and by its stream one that takes
  * no answer for CONN_WRITE_STALL_MS.
  *
- * All connections together take up to CONNS_MEMORY_PART of the router's limit: near it each gets less, over it
- * some are closed (door_share.c).
+ * All connections together take up to CONNS_MEMORY_PART of the router's limit: near it each gets less, over
+ * it some are closed (door_share.c).
  */
 #ifndef DKV_FRONT_DOOR_H
 #define DKV_FRONT_DOOR_H

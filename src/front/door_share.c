@@ -1,4 +1,5 @@
-/* door_share.c - the memory that all connections take together: half-read requests, pipelines, unread answers.
+/* door_share.c - the memory that all connections take together: half-read requests, pipelines, unread
+ * answers.
  *
  *   up to half of the bound   each may have CONN_INFLIGHT_BYTES and CONN_OUTPUT_BYTES_MAX
  *   above                     each may have SHARE_BYTES_TIGHT, or one long request and one long answer
@@ -23,8 +24,8 @@ size_t door_share(const struct door *d, size_t most)
     return d->taken_bytes > door_bytes_max(d) / 2 ? SHARE_BYTES_TIGHT : most;
 }
 
-/* What closing it would give back, or keep from coming. A request that the router has would stay: those have a
- * bound of their own there, and one is not counted here. */
+/* What closing it would give back, or keep from coming. A request that the router has would stay: those have
+ * a bound of their own there, and one is not counted here. */
 static size_t conn_taken_bytes(const struct conn *c)
 {
     if (c->stream == NULL || c->evicted) {

@@ -244,11 +244,6 @@ static void reads_wait(struct router_call *call, struct replica *replica, struct
     op.cb = reads_on_ready;
     call->read = op;
     router_enter(call, STAGE_READ);
-    if (half && op.wait == WAIT_APPLIED &&
-        op.index - state_index(replica_state(replica)) > GROUP_INFLIGHT_ENTRIES) {
-        reads_stray(call); /* this replica is far behind, or the token is false */
-        return;
-    }
     replica_read(replica, &call->read);
 }
 
@@ -256,8 +251,10 @@ static void reads_session(struct router_call *call, struct replica *replica)
 {
     struct token_place place = {0};
     bool seen = token_find(&call->promise.seen, call->shard, &place);
-    bool ahead = seen && place.index > state_index(replica_state(replica));
-    if (call->promise.seen.now || (ahead && reads_is_late(call))) {
+    uint64_t applied = state_index(replica_state(replica));
+    bool ahead = seen && place.index > applied;
+    bool far = ahead && place.index - applied > GROUP_INFLIGHT_ENTRIES; /* it may never come */
+    if (call->promise.seen.now || far || (ahead && reads_is_late(call))) {
         reads_wait(call, replica, (struct replica_read){.wait = WAIT_CONFIRMED});
     } else if (ahead) {
         reads_wait(call, replica, (struct replica_read){.wait = WAIT_APPLIED, .index = place.index});

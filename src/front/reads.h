@@ -11,13 +11,13 @@
  * wait at a replica that is known to be far behind, nor does it leave the leader; and where no leader is
  * heard of it goes where that one can be reached (front/detour.h).
  *
- * Nobody checks what a token says before a shard takes it over, so it may ask for an index that the log
- * does not reach: one that was made up, or is of a log that was recovered without its end. A session read
- * is therefore a linearizable one after the first wait: at the nodes that are asked, and here if there are
- * none; and here at once, if this is the leader. That is sound because what a genuine token says of a shard
- * was committed there before the read came, so an index confirmed from then on is no smaller; if the state
- * that has it applied is still behind the token, the token is false, and promises nothing. A false token
- * costs a quorum, never the answer; and that wait only if the log will soon reach it, for else there is none.
+ * Nobody checks what a token says before a shard takes it over, so it may ask for an index that the log does
+ * not reach: one that was made up, or is of a log that was recovered without its end. A session read is
+ * therefore a linearizable one after the first wait: at the nodes that are asked, and here if there are none;
+ * and here at once, if this is the leader. That is sound because what a genuine token says of a shard was
+ * committed there before the read came, so an index confirmed from then on is no smaller; if the state that
+ * has it applied is still behind the token, the token is false, and promises nothing. A false token costs a
+ * quorum, never the answer; and that wait only if it is close to the log: else the read is confirmed at once.
  * The token of the answer still has it: the shards that took it over would tell it again.
  */
 #ifndef DKV_FRONT_READS_H

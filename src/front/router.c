@@ -293,8 +293,8 @@ static uint32_t router_leader_elsewhere(const struct router_call *call)
 }
 
 /* Until when to wait for the other node's answer: it may be frozen, its connections standing. By then the
- * shard has another leader, if it needs one, and a read, or a write that may be repeated, is. A node with a replica hears
- * of that leader, and waits no longer (forwards_moved()). */
+ * shard has another leader, if it needs one, and a read, or a write that may be repeated, is. A node with a
+ * replica hears of that leader, and waits no longer (forwards_moved()). */
 static uint64_t router_attempt_deadline(const struct router_call *call)
 {
     uint64_t end = router_now(call->router) + 2 * call->router->config.election_ms;

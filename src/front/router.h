@@ -110,7 +110,8 @@ void router_set_limits(struct router *r, const struct router_limits *limits);
  * take. */
 uint64_t router_memory(const struct router *r);
 
-/* That limit divided by part, but NODE_PART_BYTES_MIN at least: the bound of buffers that come on top of it. */
+/* That limit divided by part, but NODE_PART_BYTES_MIN at least: the bound of buffers that come on top of
+ * it. */
 uint64_t router_memory_part(const struct router *r, uint32_t part);
 
 /* The callback fires once, after this has returned. Over NODE_PENDING_MAX calls, or for a long one over

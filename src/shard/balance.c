@@ -104,8 +104,8 @@ void node_balance_leaders(struct node *n)
 /* ---- handing over -------------------------------------------------------------------------------------- */
 
 /* The voter with the most of the log among those whose node is up; 0: there is none. One that died when the
- * shard had nothing to do has as much of it as any. One with a full disk would refuse writes: it counts as if it
- * were no longer close. */
+ * shard had nothing to do has as much of it as any. One with a full disk would refuse writes: it counts as if
+ * it were no longer close. */
 static uint64_t balance_heir(const struct node *n, struct replica *r)
 {
     const struct map_shard *shard = map_shard(node_map(n), replica_shard(r));

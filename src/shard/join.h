@@ -13,7 +13,8 @@
  * A node that votes does not record the incarnation of one that does not vote yet (else asking twice would be
  * proof). Nor does one that is to replace another: it knows nobody yet, and would take an empty directory
  * that the others refuse for the node of that name, and refuse the real one. Nor does it count as new. An
- * empty directory that has heard of a newer map than its own may be such a replacement, and records none either.
+ * empty directory that has heard of a newer map than its own may be such a replacement, and records none
+ * either.
  *
  * The same holds for a directory that has lost some of what it had: an older copy put back, or a disk that
  * did not keep what it had synced. A leader sees it when the replica rejects what it has acknowledged; then

@@ -10,10 +10,10 @@
 
 #define PROPOSE_MAX 256u /* commands of one group_propose */
 
-/* Entries that expire keys: one at a time, as long as that keeps up. While there is more to do a pause follows each, in which the loop
- * serves others; else so many ms of expiries share one entry, which is far below the 50 ms in which a key is
- * to be proposed once it is due. Measured with scripts/expire-many: with entries of 256 keys, each 20 ms, the
- * writes of that second took twice as long at the median. */
+/* Entries that expire keys: one at a time, as long as that keeps up. While there is more to do a pause
+ * follows each, in which the loop serves others; else so many ms of expiries share one entry, which is far
+ * below the 50 ms in which a key is to be proposed once it is due. Measured with scripts/expire-many: with
+ * entries of 256 keys, each 20 ms, the writes of that second took twice as long at the median. */
 #define EXPIRE_PAUSE_MS    1u
 #define EXPIRE_GATHER_MS   5u
 #define EXPIRE_LATE_MS     50u /* one entry more at a time for each so many ms that a backlog is late, */
@@ -185,8 +185,8 @@ static void replica_expire(struct replica *r, uint64_t now_ms)
     replica_write(r, &r->expire);
 }
 
-/* Writes may bring keys faster than one entry a round trip takes them, and leases wait in the same line. Nobody
- * waits for these entries: the one of replica_expire() follows them. */
+/* Writes may bring keys faster than one entry a round trip takes them, and leases wait in the same line.
+ * Nobody waits for these entries: the one of replica_expire() follows them. */
 static void replica_expire_backlog(struct replica *r, uint64_t now_ms)
 {
     struct slice slices[EXPIRE_ENTRIES_MAX];

@@ -218,7 +218,7 @@ START_TEST(large_values_from_another_node_come_one_after_the_other)
 }
 END_TEST
 
-/* ---- many at once: the node has the least that its connections may take together ------------------------ */
+/* ---- many at once: the node has the least that its connections may take together ----------------------- */
 
 enum { CROWD = 100 };
 static struct guest crowd[CROWD];
