@@ -40,7 +40,7 @@ uint32_t detour_find(struct router_call *call)
         return 0;
     }
     if (call->cb == detour_on_answer) {
-        return router_any_replica(call);
+        return router_replica_from(r, call->shard, call->attempts);
     }
     if (router_now(r) < d->until_ms && peers_up(node_peers(r->config.node), d->node)) {
         return d->node;
@@ -60,7 +60,9 @@ void detour_heard(struct router_call *call, const struct reply *reply)
     bool needs_leader = op_is_for_leader(call->request.op) || call->request.consistency == READ_LINEARIZABLE;
     bool led_there =
         reply->err != DKV_NOT_LEADER && reply->err != DKV_UNAVAILABLE && reply->err != DKV_UNKNOWN;
-    router_take_hint(call, reply); /* the next leader may be within reach */
+    if (reply->leader.len > 0) {
+        router_take_hint(call, reply); /* the next leader may be within reach */
+    }
     if (!needs_leader && reply->node.len > 0) {
         return; /* it says nothing of the way */
     }

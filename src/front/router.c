@@ -218,11 +218,31 @@ static bool router_reads_abroad(const struct router_call *call)
            node_replica(call->router->config.node, call->shard) == NULL;
 }
 
-/* The next attempt asks who leads, unless that was heard meanwhile. */
-static void router_drop_hint(struct router_call *call, uint32_t node)
+uint32_t router_replica_from(const struct router *r, uint32_t shard, uint32_t first)
 {
-    if (node_leader(call->router->config.node, call->shard) == node) {
-        node_hint(call->router->config.node, call->shard, 0);
+    struct node *n = r->config.node;
+    const struct map_shard *s = map_shard(node_map(n), shard);
+    for (uint32_t i = 0; s != NULL && i < s->replica_count; i++) {
+        uint32_t node = s->replicas[(first + i) % s->replica_count].node;
+        if (node != node_self(n) && peers_up(node_peers(n), node)) {
+            return node;
+        }
+    }
+    return 0;
+}
+
+uint32_t router_any_replica(const struct router *r, uint32_t shard)
+{
+    return router_replica_from(r, shard, r->asked[shard]);
+}
+
+void router_note_failure(struct router *r, uint32_t shard, uint32_t node)
+{
+    if (node_leader(r->config.node, shard) == node) {
+        node_hint(r->config.node, shard, 0);
+    }
+    for (unsigned i = 0; i < REPLICAS_MAX && router_any_replica(r, shard) == node; i++) {
+        r->asked[shard]++;
     }
 }
 
@@ -230,40 +250,27 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
 {
     struct router_call *call = CONTAINER(f, struct router_call, forward);
     struct router *r = call->router;
-    if (reply->node.len == 0) {
-        router_drop_hint(call, f->node);
-    }
-    if (router_reads_abroad(call) && router_now(r) >= f->deadline_ms) {
-        uint64_t again_ms = router_now(r) + r->config.election_ms; /* another replica may answer */
-        call->patience_ms = again_ms < call->deadline_ms ? again_ms : call->deadline_ms;
-    }
+    uint64_t now = router_now(r);
     if (call->request.detour) {
         detour_heard(call, reply);
     }
+    if (reply->node.len == 0 || reply->err == DKV_UNAVAILABLE) {
+        router_note_failure(r, call->shard, f->node);
+    }
+    if (reply->err == DKV_UNAVAILABLE && now >= call->patience_ms && call->strays == 0 &&
+        router_reads_abroad(call)) {
+        call->strays++; /* that replica may be frozen or cut off, and the next one well */
+        call->patience_ms = deadline_earlier(now + r->config.election_ms, call->deadline_ms);
+    }
     if (reply->err == DKV_NOT_LEADER) {
+        router_note_failure(r, call->shard, f->node);
         router_take_hint(call, reply);
         router_wait(call);
-        return;
-    }
-    if (reply->err == DKV_UNAVAILABLE && router_now(r) < call->patience_ms) {
-        router_drop_hint(call, f->node);
+    } else if (reply->err == DKV_UNAVAILABLE && now < call->patience_ms) {
         router_wait(call);
-        return;
+    } else {
+        router_answer_as(call, reply);
     }
-    router_answer_as(call, reply);
-}
-
-uint32_t router_any_replica(const struct router_call *call)
-{
-    struct node *n = call->router->config.node;
-    const struct map_shard *shard = map_shard(node_map(n), call->shard);
-    for (uint32_t i = 0; i < shard->replica_count; i++) {
-        uint32_t node = shard->replicas[(call->attempts + i) % shard->replica_count].node;
-        if (node != node_self(n) && peers_up(node_peers(n), node)) {
-            return node;
-        }
-    }
-    return 0;
 }
 
 bool router_send(struct router_call *call, uint32_t to, uint64_t deadline_ms, forward_cb cb)
@@ -314,7 +321,8 @@ void router_pass_on(struct router_call *call)
     q->detour = through != 0;
     to = q->detour ? through : to;
     if (to == 0 && node_reader(call->router->config.node, call->shard) == NULL) {
-        to = router_any_replica(call); /* with a replica here we shall hear of a new leader ourselves */
+        /* With a replica here we shall hear of a new leader ourselves. */
+        to = router_any_replica(call->router, call->shard);
     }
     if (!router_send(call, to, router_attempt_deadline(call), router_on_forwarded)) {
         router_wait(call);

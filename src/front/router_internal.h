@@ -45,6 +45,7 @@ struct router {
     struct spares guests; /* memory for requests of other nodes */
     struct once once;
     struct detour detours[SHARDS_MAX + 1];
+    uint32_t asked[SHARDS_MAX + 1]; /* where router_any_replica() begins */
     struct watches watches;
     struct tally tally;
     struct request_log log;
@@ -76,8 +77,14 @@ bool router_send(struct router_call *call, uint32_t to, uint64_t deadline_ms, fo
 /* Who leads, as another node said in its answer. */
 void router_take_hint(struct router_call *call, const struct reply *reply);
 
-/* Any other node that has a replica of the shard and can be reached; another one at each attempt. 0: none. */
-uint32_t router_any_replica(const struct router_call *call);
+/* Another node that has a replica of the shard and can be reached: the first from that place of the map's
+ * list on, round the end. 0: none. */
+uint32_t router_replica_from(const struct router *r, uint32_t shard, uint32_t first);
+
+/* The one of them that all calls ask, until it fails one: a node may be frozen, or cut off from its shard,
+ * while its links stand. Then it is no longer taken for the leader either. */
+uint32_t router_any_replica(const struct router *r, uint32_t shard);
+void router_note_failure(struct router *r, uint32_t shard, uint32_t node);
 
 /* A read: to the nth other node that has a replica and can be reached, the leader being the first if it is
  * known; to be answered while the call is patient. False: there are fewer, and nothing happened. */

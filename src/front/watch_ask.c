@@ -40,20 +40,6 @@ static void ask_free(struct watch_ask *ask)
     mem_free(ask);
 }
 
-/* The next node that has a replica and can be reached; another one at each attempt. 0: none. */
-static uint32_t ask_whom(struct watch_part *part)
-{
-    struct node *n = router_node(part->watch->call->router);
-    const struct map_shard *shard = map_shard(node_map(n), part->shard);
-    for (uint32_t i = 0; shard != NULL && i < shard->replica_count; i++) {
-        uint32_t node = shard->replicas[part->attempts++ % shard->replica_count].node;
-        if (node != node_self(n) && peers_up(node_peers(n), node)) {
-            return node;
-        }
-    }
-    return 0;
-}
-
 /* Keep an answer for the next watch, if it is worth it. */
 static void ask_keep(struct watch_ask *ask, const struct reply *reply)
 {
@@ -76,6 +62,9 @@ static void ask_on_reply(struct forward *f, const struct reply *reply)
 {
     struct watch_ask *ask = CONTAINER(f, struct watch_ask, forward);
     struct watch_part *part = ask->part;
+    if (reply->err != DKV_OK && reply->err != DKV_COMPACTED) {
+        router_note_failure(ask->router, ask->shard, f->node);
+    }
     if (part == NULL) {
         ask_keep(ask, reply);
         return;
@@ -96,7 +85,7 @@ static bool ask_send(struct watch_ask *ask, struct watch_part *part)
     q.limit = ask->limit;
     q.limit_bytes = ask->limit_bytes;
     ask->forward = (struct forward){
-        .node = ask_whom(part),
+        .node = router_any_replica(ask->router, part->shard),
         .request = q,
         .deadline_ms = router_now(ask->router) + ASK_MS, /* it outlives its watch */
         .cb = ask_on_reply,

@@ -53,20 +53,28 @@ START_TEST(a_stale_read_at_a_node_without_a_replica_is_passed_on_and_says_so)
 }
 END_TEST
 
-START_TEST(a_node_without_a_replica_reads_past_a_frozen_one)
+START_TEST(a_node_without_a_replica_reads_past_one_that_is_frozen_or_cut_off)
 {
     struct world *w = running(5, 1);
     struct asked a;
     struct request p = put("k", "v");
-    struct request g = get("k", _i == 0 ? READ_LINEARIZABLE : READ_STALE);
+    struct request g = get("k", _i == 1 ? READ_STALE : READ_LINEARIZABLE);
     ck_assert_ptr_null(map_replica_on(shard_of(w, "k"), 5));
     ask(w, 5, &p, &a);
-    world_sleep(w, shard_of(w, "k")->replicas[0].node, 60000);
+    const struct map_replica *replicas = shard_of(w, "k")->replicas;
+    if (_i < 2) {
+        world_sleep(w, replicas[0].node, 60000);
+    }
+    for (unsigned i = 1; i < 3 && _i == 2; i++) {
+        net_sim_cut(w->net, replicas[0].node, replicas[i].node, true);
+        net_sim_cut(w->net, replicas[i].node, replicas[0].node, true);
+    }
     for (unsigned i = 0; i < 5; i++) {
+        pass_ms(w, 3 * WORLD_ELECTION_MS); /* there is a leader by then, and no detour lasts so long */
         uint64_t begun = w->now_ms;
         ask(w, 5, &g, &a);
         ck_assert_msg(a.reply.err == DKV_OK, "read %u: %s", i, a.detail);
-        ck_assert_uint_lt(w->now_ms - begun, i < 2 ? 4 * WORLD_ELECTION_MS : WORLD_ELECTION_MS / 2);
+        ck_assert_uint_lt(w->now_ms - begun, i == 0 ? 5 * WORLD_ELECTION_MS : WORLD_ELECTION_MS / 2);
     }
     world_free(w);
 }
@@ -496,7 +504,7 @@ Suite *router_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_test(t, any_node_takes_any_request);
     tcase_add_test(t, a_stale_read_at_a_node_without_a_replica_is_passed_on_and_says_so);
-    tcase_add_loop_test(t, a_node_without_a_replica_reads_past_a_frozen_one, 0, 2);
+    tcase_add_loop_test(t, a_node_without_a_replica_reads_past_one_that_is_frozen_or_cut_off, 0, 3);
     tcase_add_test(t, without_a_majority_stale_reads_go_on_and_all_else_is_unavailable);
     tcase_add_test(t, who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask_elsewhere);
     tcase_add_test(t, what_all_nodes_are_asked_is_answered_without_a_silent_one_while_its_client_still_waits);

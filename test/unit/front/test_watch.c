@@ -299,6 +299,35 @@ START_TEST(a_watch_goes_on_without_a_leader_and_starts_only_with_one)
 }
 END_TEST
 
+/* Each poll is answered by the other shard before the question to the frozen replica has run out. */
+START_TEST(a_frozen_replica_is_left_though_another_shard_is_busy)
+{
+    struct world *w = running(5, 3);
+    struct watcher watcher;
+    char keys[4][16] = {0};
+    for (unsigned i = 0; keys[1][0] == '\0' || keys[3][0] == '\0'; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "x%u", i);
+        memcpy(keys[ring_find(node_ring(w->hosts[5].node), slice_str(key))], key, sizeof key);
+    }
+    ck_assert_ptr_null(map_replica_on(map_shard(w->map, 1), 5));
+    pass_ms(w, 3000);
+    watcher_init(&watcher, w, "x", true);
+    ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
+    world_sleep(w, map_shard(w->map, 1)->replicas[0].node, 60000);
+    pass_ms(w, 1000);
+    do_put(w, 2, keys[1], "quiet");
+    for (unsigned i = 0; i < 40; i++) {
+        do_put(w, 5, keys[3], "busy");
+        ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
+        pass_ms(w, 100);
+    }
+    ck_assert_ptr_nonnull(strstr(buf_text(&watcher.seen), "=quiet"));
+    watcher_fini(&watcher);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_node_that_stops_answers_its_watchers)
 {
     struct world *w = running(3, 2);
@@ -648,6 +677,7 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_cursor_beyond_the_log_begins_anew_and_says_so);
     tcase_add_test(t, a_cursor_that_makes_no_sense_is_refused);
     tcase_add_test(t, a_watch_goes_on_without_a_leader_and_starts_only_with_one);
+    tcase_add_test(t, a_frozen_replica_is_left_though_another_shard_is_busy);
     tcase_add_test(t, a_node_that_stops_answers_its_watchers);
     tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
     tcase_add_test(t, a_watch_from_another_node_starts_again_when_its_read_was_refused);
