@@ -410,9 +410,24 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
                 core->last[0] != '\0' ? core->last : "no endpoint answered in time");
 }
 
+/* How long it may be silent. Twice as long for each node that its oldest call was taken from: if all take so
+ * long, as with slow disks, no answer would ever be waited for. */
+static uint64_t client_patience(const struct client_core *core, const struct client_conn *conn)
+{
+    unsigned hung = list_empty(&conn->inflight) ? 0 : client_of_queue(conn->inflight.next)->hung;
+    return core->patience_ms << (hung < CLIENT_DOUBLINGS_MAX ? hung : CLIENT_DOUBLINGS_MAX);
+}
+
+static void client_note_hang(struct client_conn *conn)
+{
+    for (struct link *item = conn->inflight.next; item != &conn->inflight; item = item->next) {
+        client_of_queue(item)->hung++;
+    }
+}
+
 static void client_watch(struct client_core *core, struct client_conn *conn, uint64_t now_ms)
 {
-    bool impatient = now_ms >= conn->heard_ms + core->patience_ms;
+    bool impatient = now_ms >= conn->heard_ms + client_patience(core, conn);
     switch (conn->state) {
     case CONN_NONE:
         break;
@@ -431,6 +446,7 @@ static void client_watch(struct client_core *core, struct client_conn *conn, uin
             client_note(core, conn, slice_str("does not answer"), false);
             conn->heard_ms = now_ms; /* asked again later when it cannot be left */
             if (client_leave(core, conn, now_ms)) {
+                client_note_hang(conn);
                 /* What hangs is better asked elsewhere; a write without identity has to be waited for. */
                 client_move(core, &conn->inflight, now_ms);
             }
@@ -561,7 +577,7 @@ static uint64_t client_wake(struct client_core *core, uint64_t ready_ms)
         bool watched = conn->state == CONN_DIALING || conn->state == CONN_GREETING ||
                        (conn->state == CONN_UP && !list_empty(&conn->inflight));
         if (watched) {
-            wake = deadline_earlier(wake, conn->heard_ms + core->patience_ms);
+            wake = deadline_earlier(wake, conn->heard_ms + client_patience(core, conn));
         }
     }
     return wake;
@@ -608,6 +624,7 @@ void client_core_call(struct client_core *core, struct client_call *call, uint64
     uint64_t timeout_ms = call->request.timeout_ms != 0 ? call->request.timeout_ms : core->timeout_ms;
     call->endpoint = NULL;
     call->attempts = 0;
+    call->hung = 0;
     call->sent = false;
     call->flying = false;
     call->in_doubt = false;

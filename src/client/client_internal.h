@@ -35,6 +35,7 @@
 #define CLIENT_BACKOFF_MAX_MS  200u
 #define CLIENT_PATIENCE_MIN_MS 20u
 #define CLIENT_PATIENCE_MAX_MS 2000u
+#define CLIENT_DOUBLINGS_MAX   4u   /* of that, for a call that hangs wherever it is sent */
 #define CLIENT_LAST_MS         100u /* before the deadline no write is sent again that may be left at that */
 #define CLIENT_ENDPOINTS_MAX   ((size_t)2 * NODES_MAX) /* configured and learned */
 #define CLIENT_WHY_BYTES       384u
