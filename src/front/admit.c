@@ -158,12 +158,17 @@ static bool admit_is_adding(const struct request *q)
     return false;
 }
 
+/* One that is kept adds nothing. */
+static bool admit_is_new_lock(const struct request *q)
+{
+    return q->op == OP_LOCK && q->number == 0;
+}
+
 bool admit_memory(struct router_call *call, struct replica *replica)
 {
     struct router *r = call->router;
     const struct request *q = &call->request;
-    bool adds_lock =
-        q->op == OP_LOCK && q->number == 0 && state_locks(replica_state(replica)) >= SHARD_LOCKS_FEW;
+    bool adds_lock = admit_is_new_lock(q) && state_locks(replica_state(replica)) >= SHARD_LOCKS_FEW;
     if (!admit_is_adding(q) && !adds_lock) {
         return true;
     }
@@ -182,7 +187,7 @@ bool admit_disk(struct router_call *call, struct replica *replica)
 {
     const struct node *n = call->router->config.node;
     const struct group_status *s = replica_status(replica);
-    bool adding = admit_is_adding(&call->request) || call->request.op == OP_LOCK;
+    bool adding = admit_is_adding(&call->request) || admit_is_new_lock(&call->request);
     bool here = node_refuses_writes(n, adding);
     if (!(here || (adding && node_majority_is_full(n, replica))) || !s->ready || s->transferring) {
         return true;

@@ -121,6 +121,22 @@ START_TEST(below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_ser
 }
 END_TEST
 
+START_TEST(below_the_floor_a_lock_can_be_kept_but_none_taken)
+{
+    struct asked a;
+    struct request lock = {.op = OP_LOCK, .key = slice_str("l"), .ttl_ms = 60000};
+    begin(1, FLOOR);
+    ask(world, 1, &lock, &a);
+    lock.number = a.reply.id;
+    leave_room(1, FLOOR - 1000);
+    pass_ms(world, 2000);
+    ask(world, 1, &lock, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    ask(world, 1, &(struct request){.op = OP_LOCK, .key = slice_str("m"), .ttl_ms = 60000}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_NO_SPACE);
+}
+END_TEST
+
 START_TEST(deletes_get_half_of_the_floor_however_little_puts_have_left)
 {
     struct asked a;
@@ -682,6 +698,7 @@ Suite *disks_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_served);
+    tcase_add_test(t, below_the_floor_a_lock_can_be_kept_but_none_taken);
     tcase_add_test(t, deletes_get_half_of_the_floor_however_little_puts_have_left);
     tcase_add_loop_test(t, puts_that_could_fill_the_floor_between_two_looks_leave_room_for_deletes, 0, 5);
     tcase_add_test(t, a_flood_does_not_go_on_while_leaders_try_to_leave);
