@@ -377,6 +377,10 @@ static dkv_err journal_check_config(const struct journal_config *c, struct buf *
 static void journal_started(struct journal *j)
 {
     journal_move(j, JOURNAL_RUNNING);
+    if (j->offset >= j->bytes / 2 && j->spare.state == SPARE_NONE) {
+        j->crowded = true; /* until there is a spare: it may have been room that the last start lacked */
+        journal_make_spare(j);
+    }
     journal_pump(j);
     j->calling++;
     j->start_cb(j->config.ctx, DKV_OK);

@@ -481,6 +481,11 @@ START_TEST(who_stops_putting_entries_when_it_is_crowded_has_room_for_votes)
         rig_write(&rig);
     }
     ck_assert_uint_gt(i, 5);
+    if (_i == 1) { /* it is so from the first moment of a start */
+        rig_close(&rig);
+        rig_must_open(&rig);
+        ck_assert(journal_is_crowded(rig.journal));
+    }
     for (uint64_t term = 1; term <= SMALL / CROWDED_PART / 200; term++) {
         uint64_t before = rig.durable;
         rig_vote(&rig, 0, term, 1);
@@ -679,7 +684,7 @@ Suite *journal_suite(void)
     tcase_add_test(t, the_owner_may_close_inside_a_callback);
     tcase_add_test(t, a_failed_write_is_told_once_and_nothing_is_durable_after_it);
     tcase_add_test(t, without_room_for_a_segment_batches_wait_until_there_is);
-    tcase_add_test(t, who_stops_putting_entries_when_it_is_crowded_has_room_for_votes);
+    tcase_add_loop_test(t, who_stops_putting_entries_when_it_is_crowded_has_room_for_votes, 0, 2);
     tcase_add_test(t, closing_does_not_wait_for_room);
     tcase_add_test(t, which_write_is_on_its_way_can_be_seen);
     tcase_add_test(t, a_failed_start_is_told_by_its_callback);
