@@ -138,6 +138,8 @@ static void info_filled(const struct router *r, struct buf *reason)
     uint32_t shard = 0;
     if (node_is_filling(router_node(r), &shard)) {
         buf_printf(reason, "shard %u is still being filled here, and has no vote", shard);
+    } else if (node_awaits_snapshot(router_node(r), &shard)) {
+        buf_printf(reason, "shard %u is far behind here, and waits for a snapshot", shard);
     }
 }
 

@@ -67,7 +67,7 @@ static void node_on_raft(struct node *n, uint32_t from, struct slice body)
         peers_note_bad_frame(n->peers, from, "raft");
         return;
     }
-    const struct seat *seat = node_seat(n, group);
+    struct seat *seat = node_seat(n, group);
     if (seat == NULL || seat->replica == NULL || !node_hosts(n, from, group, sender) ||
         receiver != replica_self(seat->replica)) {
         log_debug("event=message_dropped group=%u from=%llu", group, (unsigned long long)sender);
@@ -78,6 +78,7 @@ static void node_on_raft(struct node *n, uint32_t from, struct slice body)
         return;
     }
     if (m.kind == MESSAGE_SNAPSHOT) {
+        seat->offered = m.snapshot.last_index;
         snapshots_offered(n->snapshots, seat->replica, from, &m, node_now(n));
     } else {
         node_count_move(n, group, m.kind == MESSAGE_APPEND && m.append.n > 0 ? body.len : 0);
@@ -481,6 +482,19 @@ bool node_is_filling(const struct node *n, uint32_t *shard)
     for (uint32_t i = 0; n->join.life > 1 && i < n->seat_count; i++) {
         if (n->seats[i].moves_in) {
             *shard = n->seats[i].shard;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool node_awaits_snapshot(const struct node *n, uint32_t *shard)
+{
+    for (uint32_t i = 0; i < n->seat_count; i++) {
+        const struct seat *seat = &n->seats[i];
+        if (seat->offered != 0 && seat->replica != NULL &&
+            replica_status(seat->replica)->applied < seat->offered) {
+            *shard = seat->shard;
             return true;
         }
     }

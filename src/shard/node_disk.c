@@ -390,6 +390,11 @@ bool node_disk_lets_snapshot(const struct node *n, struct replica *r)
     return bytes + others < d->files_free && bytes < journal_held(n->journal);
 }
 
+bool node_disk_has_room_for(const struct node *n, uint64_t bytes)
+{
+    return n->health.floor == 0 || bytes < n->health.files_free;
+}
+
 void node_disk_close(struct node *n, void (*cb)(void *ctx), void *ctx)
 {
     struct node_disk *d = &n->health;

@@ -105,6 +105,9 @@ void node_disk_admit(const struct node *n, const struct replica *r, struct messa
  * deletes need. Without a floor nobody knows what is free: it is tried. */
 bool node_disk_lets_snapshot(const struct node *n, struct replica *r);
 
+/* Would a snapshot file of that size fit, by the last look? Without one it is tried. */
+bool node_disk_has_room_for(const struct node *n, uint64_t bytes);
+
 /* cb fires when no job is on its way: inside this call if none is. */
 void node_disk_close(struct node *n, void (*cb)(void *ctx), void *ctx);
 

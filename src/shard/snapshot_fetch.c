@@ -389,6 +389,15 @@ static void fetch_begin(struct snapshots *s, struct replica *r, uint32_t from, c
     struct snapshot_words words = {0};
     dkv_err err = snapshot_words_decode(m->snapshot.file, &words);
     ensure(err == DKV_OK);
+    if (!node_disk_has_room_for(s->node,
+                                words.bytes)) { /* each try would take all that is left of the floor */
+        snapshots_end_reuse(s);
+        if (log_is_due(&s->no_room_ms, now_ms)) {
+            log_warn("event=snapshot_no_room shard=%u bytes=%llu", replica_shard(r),
+                     (unsigned long long)words.bytes);
+        }
+        return;
+    }
     *f = (struct fetch){
         .replica = r,
         .repair = repair,

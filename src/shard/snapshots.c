@@ -150,7 +150,7 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
     }
 }
 
-static void snapshots_end_reuse(struct snapshots *s)
+void snapshots_end_reuse(struct snapshots *s)
 {
     s->reuses = false;
     if (!s->closing) { /* a job may outlive the journal */

@@ -182,6 +182,7 @@ struct snapshots {
     uint64_t look_ms;     /* no take begins before */
     uint64_t retry_ms;    /* the last pause after a failure; 0: the last attempt did not fail */
     uint64_t retry_at_ms; /* its end: nothing is fetched before */
+    uint64_t no_room_ms;  /* when the log said last that an offer does not fit */
     uint64_t early_ms;    /* since when one is taken because the memory is nearly full; 0: none is, */
     uint64_t rested_ms;   /* and the next such one not before */
     uint64_t buried;      /* memory of states on their way to be freed, also of orphans of takes */
@@ -216,5 +217,8 @@ bool snapshots_are_urgent(const struct snapshots *s);
 /* An attempt failed: the next begins after a pause that doubles each time. Attempts that fail together
  * count as one. */
 void snapshots_pause(struct snapshots *s, uint64_t now_ms);
+
+/* Room is missing: the journal keeps no files for reuse. */
+void snapshots_end_reuse(struct snapshots *s);
 
 #endif

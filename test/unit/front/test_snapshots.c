@@ -1,6 +1,7 @@
 /* test_snapshots.c - whole nodes that take, serve, fetch and load snapshots, in virtual time. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "front/info.h"
 #include "shard/node_internal.h"
 #include "shard/snapshots_internal.h"
 #include "sim/world.h"
@@ -498,6 +499,27 @@ START_TEST(a_receiver_may_crash_at_any_step)
 }
 END_TEST
 
+START_TEST(what_does_not_fit_is_not_fetched_until_it_does)
+{
+    uint32_t away = behind(21);
+    struct memdisk *d = world->hosts[away].files;
+    world->floor.bytes = (uint64_t)MANY * VALUE / 8;
+    memdisk_limit(d, world_disk_usage(d).bytes + (uint64_t)MANY * VALUE / 2);
+    restart(away);
+    pass(10000);
+    ck_assert_uint_eq(stats_at(leader())->served, 0);
+    struct info_check check = {0};
+    info_first_failure(world->hosts[away].router, &check);
+    ck_assert_str_eq(buf_text(&check.reason), "shard 1 is far behind here, and waits for a snapshot");
+    buf_fini(&check.reason);
+    memdisk_limit(d, UINT64_MAX);
+    await_content(away, MANY);
+    info_first_failure(world->hosts[away].router, &check);
+    ck_assert_uint_eq(check.reason.len, 0);
+    world_free(world);
+}
+END_TEST
+
 START_TEST(a_receiver_whose_disk_fails_tries_again)
 {
     bool failed = true;
@@ -683,6 +705,7 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, a_follower_far_behind_gets_it_piece_by_piece_over_a_link_that_breaks_at_each);
     tcase_add_test(t, a_receiver_may_crash_at_any_step);
     tcase_add_test(t, a_receiver_whose_disk_fails_tries_again);
+    tcase_add_test(t, what_does_not_fit_is_not_fetched_until_it_does);
     tcase_add_loop_test(t, a_damaged_file_is_refused_and_a_new_one_is_taken, 0, 9);
     tcase_add_test(t, a_file_that_is_replaced_meanwhile_is_fetched_to_its_end);
     tcase_add_loop_test(t, a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own, 0, 4);
