@@ -210,11 +210,12 @@ void router_take_hint(struct router_call *call, const struct reply *reply)
     node_hint(n, call->shard, leader == NULL ? 0 : leader->id);
 }
 
-/* A read at a node without a replica, which hears of no new leader but by asking. */
-static bool router_reads_abroad(const struct router_call *call)
+/* A read at a node without a replica, which hears of no new leader but by asking, has a second try at another
+ * one. That has all the time that is left, for the first may only have been busy. */
+static bool router_has_second_try(const struct router_call *call)
 {
     enum op op = call->request.op;
-    return (op == OP_GET || op == OP_MGET || op == OP_SCAN) &&
+    return (op == OP_GET || op == OP_MGET || op == OP_SCAN) && call->strays == 0 &&
            node_replica(call->router->config.node, call->shard) == NULL;
 }
 
@@ -257,8 +258,7 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
     if (reply->node.len == 0 || reply->err == DKV_UNAVAILABLE) {
         router_note_failure(r, call->shard, f->node);
     }
-    if (reply->err == DKV_UNAVAILABLE && now >= call->patience_ms && call->strays == 0 &&
-        router_reads_abroad(call)) {
+    if (reply->err == DKV_UNAVAILABLE && now >= call->patience_ms && router_has_second_try(call)) {
         call->strays++; /* that replica may be frozen or cut off, and the next one well */
         call->patience_ms = deadline_earlier(now + r->config.election_ms, call->deadline_ms);
     }
@@ -305,8 +305,8 @@ static uint32_t router_leader_elsewhere(const struct router_call *call)
 static uint64_t router_attempt_deadline(const struct router_call *call)
 {
     uint64_t end = router_now(call->router) + 2 * call->router->config.election_ms;
-    return (once_repeats(call) || router_reads_abroad(call)) && end < call->deadline_ms ? end
-                                                                                        : call->deadline_ms;
+    bool goes_on = once_repeats(call) || router_has_second_try(call);
+    return goes_on && end < call->deadline_ms ? end : call->deadline_ms;
 }
 
 void router_pass_on(struct router_call *call)
