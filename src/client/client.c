@@ -410,12 +410,14 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
                 core->last[0] != '\0' ? core->last : "no endpoint answered in time");
 }
 
-/* How long it may be silent. Twice as long for each node that its oldest call was taken from: if all take so
- * long, as with slow disks, no answer would ever be waited for. */
+/* How long it may be silent. From the third node on that its oldest call is sent to, twice as long at each:
+ * if all take so long, as with slow disks, no answer would ever be waited for. The third is reached in any
+ * timeout. */
 static uint64_t client_patience(const struct client_core *core, const struct client_conn *conn)
 {
     unsigned hung = list_empty(&conn->inflight) ? 0 : client_of_queue(conn->inflight.next)->hung;
-    return core->patience_ms << (hung < CLIENT_DOUBLINGS_MAX ? hung : CLIENT_DOUBLINGS_MAX);
+    unsigned doublings = hung == 0 ? 0 : hung - 1;
+    return core->patience_ms << (doublings < CLIENT_DOUBLINGS_MAX ? doublings : CLIENT_DOUBLINGS_MAX);
 }
 
 static void client_note_hang(struct client_conn *conn)

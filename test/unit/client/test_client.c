@@ -443,20 +443,23 @@ START_TEST(one_hanging_write_does_not_hold_up_later_calls)
 }
 END_TEST
 
-START_TEST(what_takes_longer_than_the_patience_at_every_node_is_waited_for_the_second_time)
+START_TEST(what_takes_longer_than_the_patience_at_every_node_is_waited_for_at_the_third)
 {
     struct rig r;
     struct probe slow = {0};
     rig_init(&r, RIG_ENDPOINTS, false);
-    probe_start(&r, &slow, OP_GET);
-    rig_come_up(&r);
-    ck_assert(rig_until_request(&r));
-    rig_come_up(&r); /* the next node, when the patience is over */
-    ck_assert(rig_until_request(&r));
-    struct rig_sent second = r.last;
+    uint64_t begun_ms = r.now_ms;
+    slow.call.request = (struct request){.op = OP_GET, .key = slice_str("k"), .timeout_ms = 10 * RIG_TIMEOUT};
+    slow.call.cb = probe_on_reply;
+    client_core_call(&r.core, &slow.call, r.now_ms);
+    for (unsigned i = 0; i < 3; i++) {
+        rig_come_up(&r); /* the next node, when the patience is over */
+        ck_assert(rig_until_request(&r));
+    }
+    ck_assert_uint_lt(r.now_ms - begun_ms, RIG_TIMEOUT); /* two that hang do not hide a third */
+    struct rig_sent third = r.last;
     rig_pass(&r, r.core.patience_ms * 3 / 2);
-    ck_assert(r.conns[second.conn].open);
-    rig_answer(&r, &second, DKV_OK);
+    rig_answer(&r, &third, DKV_OK);
     ck_assert_uint_eq(slow.fired, 1);
     ck_assert_int_eq(slow.err, DKV_OK);
     rig_fini(&r);
@@ -667,7 +670,7 @@ Suite *client_suite(void)
     tcase_add_test(t, what_a_node_answered_is_told_at_the_deadline_whoever_was_greeted_since);
     tcase_add_test(t, a_call_may_bring_a_shorter_timeout_than_those_before_it);
     tcase_add_test(t, one_hanging_write_does_not_hold_up_later_calls);
-    tcase_add_test(t, what_takes_longer_than_the_patience_at_every_node_is_waited_for_the_second_time);
+    tcase_add_test(t, what_takes_longer_than_the_patience_at_every_node_is_waited_for_at_the_third);
     tcase_add_test(t, a_node_that_hangs_is_left_though_calls_are_shorter_than_the_patience);
     tcase_add_test(t, a_write_that_was_sent_is_of_unknown_outcome_when_the_client_is_closed);
     tcase_add_test(t, running_out_of_memory_anywhere_ends_the_call_and_leaks_nothing);
