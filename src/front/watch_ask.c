@@ -17,6 +17,7 @@ struct watch_ask {
     struct forward forward;
     uint64_t since_ms; /* when it was parked */
     uint32_t shard;
+    unsigned attempts; /* of its part, with it: the watch that takes it over goes on to the next replica */
     bool by_prefix;
     bool starts;
     bool answered;
@@ -76,6 +77,12 @@ static void ask_on_reply(struct forward *f, const struct reply *reply)
     watch_go_on(part);
 }
 
+/* First the replica that has not failed; then one after the other, for one that lags says "nothing", too. */
+static uint32_t ask_whom(const struct router *r, struct watch_part *part)
+{
+    return router_replica_from(r, part->shard, r->asked[part->shard] + part->attempts++);
+}
+
 static bool ask_send(struct watch_ask *ask, struct watch_part *part)
 {
     struct router_call *call = part->watch->call;
@@ -85,11 +92,12 @@ static bool ask_send(struct watch_ask *ask, struct watch_part *part)
     q.limit = ask->limit;
     q.limit_bytes = ask->limit_bytes;
     ask->forward = (struct forward){
-        .node = router_any_replica(ask->router, part->shard),
+        .node = ask_whom(ask->router, part),
         .request = q,
         .deadline_ms = router_now(ask->router) + ASK_MS, /* it outlives its watch */
         .cb = ask_on_reply,
     };
+    ask->attempts = part->attempts;
     return ask->forward.node != 0 && node_forward(router_node(ask->router), &ask->forward) == DKV_OK;
 }
 
@@ -151,6 +159,7 @@ static struct watch_ask *ask_find_parked(const struct watch_part *part)
 void watch_ask(struct watch_part *part)
 {
     struct watch_ask *ask = part->placed ? ask_find_parked(part) : NULL;
+    part->attempts = ask == NULL ? part->attempts : ask->attempts;
     if (ask != NULL && ask->answered) {
         struct reply reply = {.value = buf_slice(&ask->body), .token = buf_slice(&ask->token)};
         watch_heard(part, &reply);

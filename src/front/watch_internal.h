@@ -30,7 +30,8 @@ struct watch_part {
     bool unled;  /* when it began to wait no leader was known */
     struct token_place place;
     dkv_err err; /* why nothing was heard of it; DKV_OK: it was */
-    uint32_t n;  /* events of the answer that are from the replica here */
+    unsigned attempts;
+    uint32_t n; /* events of the answer that are from the replica here */
     size_t bytes;
     union {
         struct replica_read read;

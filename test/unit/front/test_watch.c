@@ -328,6 +328,31 @@ START_TEST(a_frozen_replica_is_left_though_another_shard_is_busy)
 }
 END_TEST
 
+/* It has no room for entries, hears its leader, and says that nothing has happened. */
+START_TEST(a_replica_that_lags_is_not_the_only_one_that_is_asked)
+{
+    struct world *w = running(5, 1);
+    struct watcher watcher;
+    const struct map_shard *shard = map_shard(w->map, 1);
+    struct memdisk *d = w->hosts[shard->replicas[0].node].disk;
+    struct asked a;
+    pass_ms(w, 3000);
+    ask(w, 5, &(struct request){.op = OP_TRANSFER, .shard = 1, .key = slice_str("n2")}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    memdisk_limit(d, world_disk_usage(d).bytes);
+    put_noise(w, shard->replicas[1].node, 200, 3000);
+    watcher_init(&watcher, w, "x", false);
+    ck_assert_int_eq(watcher_poll(&watcher, shard->replicas[1].node), DKV_OK);
+    do_put(w, shard->replicas[1].node, "x", "1");
+    for (unsigned i = 0; i < 10 && watcher.n == 0; i++) {
+        (void)watcher_poll(&watcher, 5);
+    }
+    ck_assert_uint_eq(watcher.n, 1);
+    watcher_fini(&watcher);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_node_that_stops_answers_its_watchers)
 {
     struct world *w = running(3, 2);
@@ -678,6 +703,7 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_cursor_that_makes_no_sense_is_refused);
     tcase_add_test(t, a_watch_goes_on_without_a_leader_and_starts_only_with_one);
     tcase_add_test(t, a_frozen_replica_is_left_though_another_shard_is_busy);
+    tcase_add_test(t, a_replica_that_lags_is_not_the_only_one_that_is_asked);
     tcase_add_test(t, a_node_that_stops_answers_its_watchers);
     tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
     tcase_add_test(t, a_watch_from_another_node_starts_again_when_its_read_was_refused);
