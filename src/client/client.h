@@ -66,8 +66,8 @@ struct client_call {
     uint64_t deadline_ms;   /* private */
     uint64_t not_before_ms; /* private: end of its back-off */
     size_t cost;            /* private: bytes counted as in flight */
+    unsigned hung;          /* private: how often it was taken from a silent node */
     bool flying;            /* private: a copy is on its way over a connection that stands, */
-    unsigned hung;          /* how often it was taken from a silent node */
     uint32_t message;       /* private: by this number */
     unsigned conn;          /* private: and over this one */
     bool counts;            /* private: that copy has the identity */

@@ -133,8 +133,8 @@ static void import_loop(struct import *m, uv_loop_t *loop)
     for (;;) {
         for (unsigned n = 1; !m->report->stopped && import_step(m); n++) {
             if (n % IMPORT_STEPS_MAX == 0) {
-                uv_run(loop,
-                       UV_RUN_NOWAIT); /* lines that are all refused never wait, but Ctrl-C is to be heard */
+                /* Lines that are all refused never wait, but Ctrl-C is to be heard. */
+                uv_run(loop, UV_RUN_NOWAIT);
             }
         }
         if (m->busy == 0 && (m->report->stopped || m->ended)) {
@@ -187,8 +187,8 @@ static uint64_t import_size(const struct stat *st, int fd)
 static void import_run(struct import *m, uv_loop_t *loop)
 {
     struct stat st = {0};
-    /* What epoll does not take (files, devices) can be read without waiting long. */
     int flags = fcntl(m->in.fd, F_GETFL);
+    /* What epoll does not take (files, devices) can be read without waiting long. */
     m->polled =
         fstat(m->in.fd, &st) == 0 && !S_ISREG(st.st_mode) && uv_poll_init(loop, &m->poll, m->in.fd) == 0;
     (void)fcntl(m->in.fd, F_SETFL, flags); /* libuv has made it non-blocking, also for whoever shares it */

@@ -45,7 +45,7 @@ struct router {
     struct spares guests; /* memory for requests of other nodes */
     struct once once;
     struct detour detours[SHARDS_MAX + 1];
-    uint32_t asked[SHARDS_MAX + 1]; /* where router_any_replica() begins */
+    uint32_t asked[SHARDS_MAX + 1]; /* where router_any_replica() and watches begin */
     struct watches watches;
     struct tally tally;
     struct request_log log;
