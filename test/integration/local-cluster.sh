@@ -115,8 +115,9 @@ say "down in the directory of a node ends nothing"
 expect 0 cluster up -n 1 "${ports[@]}"
 read -r node _ <"$here/n1/data/LOCK"
 for wrong in "$here/n1" "$here/n1/data"; do
-    "$BIN/dkvctl" cluster down --dir "$wrong" 2>/dev/null || true
+    expect 1 "$BIN/dkvctl" cluster down --dir "$wrong"
     ! process_is_gone "$node" || fail "down in $wrong has ended the node"
+    [[ $ERR == *'there is no cluster'* ]] || fail "down in $wrong said: $ERR"
 done
 expect 0 cluster down
 rm -rf "$here"

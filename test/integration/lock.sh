@@ -26,7 +26,7 @@ expect 3 ctl <<<"lock $lock -- sh -c 'exit 3'"$'\n''put never yes'
 expect 3 ctl get never
 
 # Under nohup a hangup ends neither the holder nor its command.
-expect_out alive nohup "$BIN/dkvctl" -e "$ENDPOINTS" -q lock "$lock" -- sh -c 'kill -HUP $PPID $$; sleep 0.2; echo alive'
+expect_out alive nohup "$BIN/dkvctl" -e "$ENDPOINTS" -q lock "$lock" -- sh -c 'kill -HUP $PPID $$; echo alive'
 
 # Each holder writes two lines; between them no other may.
 hold() { # WHO

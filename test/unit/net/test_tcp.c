@@ -581,16 +581,21 @@ static int deaf_listener(struct address *a, int *callers, int n)
     return fd;
 }
 
+static void deaf_close(int fd, const int *callers, int n)
+{
+    close(fd);
+    for (int i = 0; i < n; i++) {
+        close(callers[i]);
+    }
+}
+
 START_TEST(a_dial_nobody_answers_is_given_up)
 {
     int callers[4];
     struct address deaf;
     int fd = deaf_listener(&deaf, callers, 4);
     dial_nobody(&deaf, 20, false);
-    close(fd);
-    for (int i = 0; i < 4; i++) {
-        close(callers[i]);
-    }
+    deaf_close(fd, callers, 4);
 }
 END_TEST
 
@@ -614,10 +619,7 @@ START_TEST(a_silent_address_does_not_hide_the_next_one)
                      DKV_OK);
     net_run(net);
     ck_assert(reached);
-    close(fd);
-    for (int i = 0; i < 4; i++) {
-        close(callers[i]);
-    }
+    deaf_close(fd, callers, 4);
 }
 END_TEST
 
@@ -642,10 +644,7 @@ START_TEST(a_dial_under_way_at_the_stop_is_told)
     net_run(net);
     ck_assert_int_eq(failed_dials, 2);
     ck_assert_int_eq(net_dial(net, &deaf, 60000, on_dial_failed, NULL), DKV_CANCELED);
-    close(fd);
-    for (int i = 0; i < 4; i++) {
-        close(callers[i]);
-    }
+    deaf_close(fd, callers, 4);
 }
 END_TEST
 
