@@ -17,18 +17,24 @@ struct watchers {
     uint64_t served; /* the events up to this index were held against them */
 };
 
+/* Of the leader's entries that end what is due. */
+enum expiry {
+    EXPIRY_EVEN,      /* the last one took all there was */
+    EXPIRY_PROPOSED,  /* one is on its way */
+    EXPIRY_LEFT_SOME, /* the last one did not: the next turn begins a pause */
+    EXPIRY_BEHIND,    /* that has begun; more than one may follow it */
+};
+
 /* A node has a thousand of them, and each gets a heartbeat ten times a second: what that needs lies side by
  * side, or most of its time would be spent waiting for memory. */
 struct replica {
     struct group *group;
-    bool changed;       /* the state, since the last turn */
-    bool doubt;         /* the state is in doubt: quarantine */
-    bool expiring;      /* an entry that ends what is due is on its way */
-    bool expire_behind; /* the last one left some, */
-    bool expire_more;   /* and the pause after it has not begun */
-    uint32_t level;     /* feature level of the node's map */
-    uint64_t memory;    /* what the state took at the last turn, */
-    uint64_t due;       /* and the log time when the next of its keys or locks ends; UINT64_MAX: none does */
+    bool changed; /* the state, since the last turn */
+    bool doubt;   /* the state is in doubt: quarantine */
+    enum expiry expiry;
+    uint32_t level;  /* feature level of the node's map */
+    uint64_t memory; /* what the state took at the last turn, */
+    uint64_t due;    /* and the log time when the next of its keys or locks ends; UINT64_MAX: none does */
     uint64_t leads_since_ms; /* when this term's leadership became ready */
     uint64_t leads_from;     /* log time then */
     uint64_t unsaved;        /* newest journal batch with something of this group; 0: all is durable */

@@ -132,9 +132,7 @@ static void replica_on_expired(struct replica_write *op, dkv_err err)
     struct replica *r = CONTAINER(op, struct replica, expire);
     struct link late;
     struct link *item;
-    r->expiring = false;
-    r->expire_more = err == DKV_OK && op->result.more;
-    r->expire_behind = r->expire_more;
+    r->expiry = err == DKV_OK && op->result.more ? EXPIRY_LEFT_SOME : EXPIRY_EVEN;
     list_detach(&r->late, &late);
     while ((item = list_pop(&late)) != NULL) {
         struct replica_write *w = CONTAINER(item, struct replica_write, link);
@@ -145,7 +143,7 @@ static void replica_on_expired(struct replica_write *op, dkv_err err)
 
 static bool replica_may_expire(const struct replica *r)
 {
-    return r->status.ready && !r->status.transferring && !r->expiring && !r->doubt &&
+    return r->status.ready && !r->status.transferring && r->expiry != EXPIRY_PROPOSED && !r->doubt &&
            r->level >= MAP_LEVEL_COMMANDS_2;
 }
 
@@ -180,7 +178,7 @@ static void replica_expire(struct replica *r, uint64_t now_ms)
         .deadline_ms = now_ms + EXPIRE_WAIT_MS,
         .cb = replica_on_expired,
     };
-    r->expiring = true;
+    r->expiry = EXPIRY_PROPOSED;
     r->expire_not_before = now_ms + EXPIRE_GATHER_MS;
     replica_write(r, &r->expire);
 }
@@ -191,7 +189,7 @@ static void replica_expire_backlog(struct replica *r, uint64_t now_ms)
 {
     struct slice slices[EXPIRE_ENTRIES_MAX];
     uint64_t log_time = replica_stamp(r, now_ms);
-    uint64_t n = r->expire_behind && log_time > r->due ? (log_time - r->due) / EXPIRE_LATE_MS : 0;
+    uint64_t n = log_time > r->due ? (log_time - r->due) / EXPIRE_LATE_MS : 0;
     if (n == 0 || replica_is_choked(r)) {
         return;
     }
@@ -245,7 +243,7 @@ static void replica_answer_refused(struct replica *r, uint64_t now_ms, struct li
             op->cb(op, op->result.err);
         }
     }
-    if (!list_empty(&r->late) && !r->expiring) {
+    if (!list_empty(&r->late) && r->expiry != EXPIRY_PROPOSED) {
         replica_expire(r, now_ms);
     }
 }
@@ -335,13 +333,16 @@ void replica_turn(struct replica *r, uint64_t now_ms)
     if (r->doubt) {
         replica_refuse(r);
     }
-    if (r->expire_more) {
-        r->expire_more = false;
+    if (r->expiry == EXPIRY_LEFT_SOME) {
+        r->expiry = EXPIRY_BEHIND;
         r->expire_not_before = now_ms + EXPIRE_PAUSE_MS;
     }
     if (now_ms >= replica_expiry_deadline(r)) {
+        bool behind = r->expiry == EXPIRY_BEHIND;
         replica_expire(r, now_ms);
-        replica_expire_backlog(r, now_ms);
+        if (behind) {
+            replica_expire_backlog(r, now_ms);
+        }
     }
     while (r->status.ready && !r->status.transferring && !list_empty(&r->queue) && !replica_is_choked(r) &&
            replica_propose(r, now_ms)) {
