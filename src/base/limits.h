@@ -57,6 +57,10 @@
 #define METRICS_BYTES_MAX (SCAN_BYTES_MAX + VALUE_BYTES_MAX) /* of one text */
 #define TIMEOUT_MS_MAX    600000u
 
+/* A request or an answer up to here is short: it is served at once, and also when the memory for long ones is
+ * used up. A connection that holds no more is never closed for what it holds. */
+#define SHORT_BYTES (16u << 10)
+
 /* connections of clients */
 #define CONNS_MAX             10000u     /* --max-conns */
 #define CONN_INFLIGHT_MAX     1024u      /* requests; then reading stops */
@@ -76,8 +80,6 @@
 #define WEB_BODY_BYTES_MAX                                                                                   \
     (6 * (KEY_BYTES_MAX + VALUE_BYTES_MAX) + 65536u) /* JSON may take six bytes for one */
 #define WEB_HELD_BYTES_MAX (64u << 20) /* bodies and answers of all connections; then only short ones */
-#define WEB_SHORT_BYTES    (16u << 10)
-#define GET_SHORT_BYTES    (16u << 10) /* a get of a longer value waits for its turn, as a page does */
 #define WEB_IDLE_MS        60000u      /* a connection that has had an answer may be silent for */
 
 /* settings file */

@@ -12,7 +12,6 @@
 #include "base/log.h"
 
 #define SHARE_BYTES_TIGHT (64u << 10)
-#define SHARE_BYTES_FREE  (16u << 10) /* who takes no more is not counted, nor ever closed */
 
 static uint64_t door_bytes_max(const struct door *d)
 {
@@ -34,7 +33,7 @@ static size_t conn_taken_bytes(const struct conn *c)
     size_t pipeline = c->inflight_bytes > REQUEST_BYTES_MAX ? c->inflight_bytes - REQUEST_BYTES_MAX : 0;
     size_t requests = pipeline > c->parked_bytes ? pipeline : c->parked_bytes;
     size_t bytes = c->in.len + requests + c->waiting_bytes + door_unsent(c);
-    return bytes > SHARE_BYTES_FREE ? bytes : 0;
+    return bytes > SHORT_BYTES ? bytes : 0;
 }
 
 static void conn_count_bytes(struct conn *c)

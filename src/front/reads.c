@@ -189,7 +189,7 @@ static void reads_serve(struct router_call *call, struct replica *replica, enum 
 {
     if (call->request.op == OP_GET) {
         promise_make(call, replica, given);
-        if (keyed_serve_get(call, replica, GET_SHORT_BYTES)) {
+        if (keyed_serve_get(call, replica, SHORT_BYTES)) {
             return;
         }
     }

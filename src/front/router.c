@@ -21,10 +21,9 @@
 #include "front/watch_internal.h"
 #include "proto/native.h"
 
-#define TIMEOUT_MS_DEFAULT  5000u
-#define MESSAGE_SHORT_BYTES (16u << 10)
-#define RETRY_MS            10u
-#define LENGTHY_US          1000u /* for answers that take long, before others have their turn */
+#define TIMEOUT_MS_DEFAULT 5000u
+#define RETRY_MS           10u
+#define LENGTHY_US         1000u /* for answers that take long, before others have their turn */
 
 #define GUEST_BYTES 2048u /* with a request of up to some 1,100 bytes */
 #define GUESTS_KEPT 4096u
@@ -255,7 +254,7 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
     if (call->request.detour) {
         detour_heard(call, reply);
     }
-    if (reply->node.len == 0 || reply->err == DKV_UNAVAILABLE) {
+    if (reply->node.len == 0 || reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER) {
         router_note_failure(r, call->shard, f->node);
     }
     if (reply->err == DKV_UNAVAILABLE && now >= call->patience_ms && router_has_second_try(call)) {
@@ -263,7 +262,6 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
         call->patience_ms = deadline_earlier(now + r->config.election_ms, call->deadline_ms);
     }
     if (reply->err == DKV_NOT_LEADER) {
-        router_note_failure(r, call->shard, f->node);
         router_take_hint(call, reply);
         router_wait(call);
     } else if (reply->err == DKV_UNAVAILABLE && now < call->patience_ms) {
@@ -487,7 +485,7 @@ void router_changed(struct router *r)
 
 static bool router_is_too_full(const struct router *r, const struct router_call *call)
 {
-    bool is_long = call->message_bytes > MESSAGE_SHORT_BYTES && !call->begun;
+    bool is_long = call->message_bytes > SHORT_BYTES && !call->begun;
     return r->pending > NODE_PENDING_MAX ||
            (is_long && r->message_bytes > router_memory_part(r, NODE_PENDING_PART));
 }

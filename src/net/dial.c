@@ -4,8 +4,8 @@
  * is tried in turn (dial_next); the first that connects is handed over (dial_on_connect).
  *
  * What can go wrong: no such name, no address answers, no memory: the callback gets NULL, and whether every
- * address refused. net_stop(): the callback gets NULL, and a lookup goes on without its
- * dial. The callback always fires from the loop: a failure within net_dial() itself is left to the timer.
+ * address refused. net_stop(): the callback gets NULL, and a lookup goes on without its dial. The callback
+ * always fires from the loop: a failure within net_dial() itself is left to the timer.
  *
  * The time limit is for each address, or one that is silent would hide those behind it for good. A lookup has
  * the resolver's own limits: nothing can stop a thread that waits for a name server. */

@@ -26,7 +26,7 @@
 static bool ask_hold(struct ask *ask, size_t bytes)
 {
     struct net_web *w = ask->web;
-    if (ask->held + bytes > WEB_SHORT_BYTES && w->held + bytes > WEB_HELD_BYTES_MAX) {
+    if (ask->held + bytes > SHORT_BYTES && w->held + bytes > WEB_HELD_BYTES_MAX) {
         return false;
     }
     ask->held += bytes;
@@ -305,7 +305,7 @@ static size_t ask_room(const struct web_request *r)
 {
     const struct net_web *w = CONTAINER((struct web_request *)(uintptr_t)r, struct ask, request)->web;
     size_t left = w->held < WEB_HELD_BYTES_MAX ? WEB_HELD_BYTES_MAX - w->held : 0;
-    return left > WEB_SHORT_BYTES ? left : WEB_SHORT_BYTES;
+    return left > SHORT_BYTES ? left : SHORT_BYTES;
 }
 
 static uint64_t ask_age_ms(const struct web_request *r)

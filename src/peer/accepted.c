@@ -142,8 +142,8 @@ static void accepted_send_refuse(struct accepted *a, dkv_err err, struct slice d
     refuse_encode(&refuse, &body);
     bool sent = accepted_say(a, FRAME_REFUSE, &body);
     buf_fini(&body);
-    accepted_end(a,
-                 sent && a->peers->streams <= ACCEPTED_GREETING_MAX); /* or a flood takes every descriptor */
+    bool is_flood = a->peers->streams > ACCEPTED_GREETING_MAX; /* lingering would take every descriptor */
+    accepted_end(a, sent && !is_flood);
 }
 
 static void accepted_welcome(struct accepted *a, bool knew)

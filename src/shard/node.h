@@ -192,6 +192,7 @@ bool node_is_filling(const struct node *n, uint32_t *shard);
 
 /* Or one that votes, but is so far behind that it stores no write before it has its leader's snapshot? */
 bool node_awaits_snapshot(const struct node *n, uint32_t *shard);
+
 struct replica *node_replica(struct node *n, uint32_t shard); /* NULL: none here, or not started yet */
 struct peers *node_peers(struct node *n);
 
