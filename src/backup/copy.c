@@ -26,6 +26,7 @@ struct copy {
     uint64_t bytes;  /* of the file, */
     uint64_t offset; /* and how many of them came */
     uint64_t now;    /* the shard's log time at the cut, ms */
+    bool damaged;    /* the file is: its node is told so before it is left */
 
     uint64_t moved_ms; /* when the last piece came, or the copy began */
     unsigned failures; /* nodes in a row of which nothing came */
@@ -69,7 +70,7 @@ uint32_t copy_ask(const struct copy *c, struct request *out)
         .key = c->from.nodes[c->node],
         .at_least = c->at_least,
         .file = c->file,
-        .offset = c->offset,
+        .offset = c->damaged ? 0 : c->offset,
         .rate = c->from.rate,
     };
     return c->failures > 0 ? COPY_PAUSE_MS : 0;
@@ -146,6 +147,7 @@ static dkv_err copy_lose(struct copy *c, dkv_err err, struct slice detail, uint6
     c->reader = NULL;
     c->file = 0;
     c->offset = 0;
+    c->damaged = false;
     c->progress = 0;
     c->since_ms = now_ms;
     c->node = (c->node + 1) % c->from.node_count;
@@ -213,10 +215,11 @@ static dkv_err copy_take_piece(struct copy *c, const struct reply *reply, uint64
         c->moved_ms = now_ms;
     } else if (err == DKV_NO_MEMORY || err == DKV_UNSUPPORTED) {
         copy_explain(c, err, (struct slice){0}); /* another node cannot help */
+    } else if (err == DKV_CORRUPT) {
+        c->damaged = true;
+        return DKV_MORE;
     } else {
-        struct slice why =
-            slice_str(err == DKV_CORRUPT ? "its snapshot is damaged" : "its answer makes no sense");
-        return copy_lose(c, err, why, now_ms);
+        return copy_lose(c, err, slice_str("its answer makes no sense"), now_ms);
     }
     return err;
 }
@@ -252,6 +255,9 @@ dkv_err copy_take(struct copy *c, const struct reply *reply, uint64_t now_ms)
 {
     if (!c->has_index) {
         return copy_take_index(c, reply, now_ms);
+    }
+    if (c->damaged) {
+        return copy_lose(c, DKV_CORRUPT, slice_str("its snapshot is damaged"), now_ms);
     }
     if (reply->err != DKV_OK) {
         return copy_lose(c, reply->err, reply->detail, now_ms);

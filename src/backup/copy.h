@@ -9,7 +9,8 @@
  *
  * What can go wrong: the node dies, has no such file any more, has no room to write one, or what it gives is
  * damaged. Then the part is given up, and another node of the shard is asked from 2 on, with the same index:
- * its snapshot may be newer, and nothing is mixed. When no node can, the copy is at its end.
+ * its snapshot may be newer, and nothing is mixed. When no node can, the copy is at its end. A node could not
+ * start from a damaged file, so it is told first, as a follower tells it: by asking for the beginning again.
  *
  * Rejected: pages of a view held open for the client, whose slowness would cost the node memory.
  *

@@ -9,6 +9,7 @@
  * or answers are under way than the bound has room for, one for each client. */
 #include "front/door_internal.h"
 
+#include "base/limits.h"
 #include "base/log.h"
 
 #define SHARE_BYTES_TIGHT (64u << 10)

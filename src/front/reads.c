@@ -7,6 +7,7 @@
  * first wait a session read is a confirmed one. */
 #include "front/reads.h"
 
+#include "base/limits.h"
 #include "front/admit.h"
 #include "front/keyed.h"
 #include "front/router_internal.h"

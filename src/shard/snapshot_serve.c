@@ -5,8 +5,8 @@
  * and one is answered at a time: a node that asks twice gets one answer.
  *
  * What can go wrong: there is no such file (any more), or it cannot be read: the answer says so, and the node
- * waits for the next offer. A file that cannot be read, or that a node fetches a second time, is perhaps
- * damaged: a new one is taken.
+ * waits for the next offer. A file that cannot be read, or that a node or a client fetches a second
+ * time, is perhaps damaged: a new one is taken.
  *
  * Clients, who make a backup, share one place for each file, which is free again behind the last piece; one
  * that finds it busy asks again soon. They never take so many places that followers have to wait. */
@@ -37,6 +37,14 @@ static void serve_suspect(struct snapshots *s, struct snapshot_marked *m)
     if (!take_has(s, m->id.group)) {
         snapshots_ask(s, m->id.group);
     }
+}
+
+/* Who begins with a file again has found it damaged. */
+static void serve_again(struct snapshots *s, struct snapshot_marked *m, uint32_t by)
+{
+    log_warn("event=snapshot_fetched_again shard=%u index=%llu by=%u", m->id.group,
+             (unsigned long long)m->id.index, by);
+    serve_suspect(s, m);
 }
 
 /* ---- answers ------------------------------------------------------------------------------------------ */
@@ -241,10 +249,8 @@ void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch
     }
     struct snapshot_marked *m = snapshots_marked(s, &f->id);
     if (m != NULL && (m->given & serving_bit(v)) != 0 && f->offset == 0) {
-        log_warn("event=snapshot_fetched_again shard=%u index=%llu by=%u", f->id.group,
-                 (unsigned long long)f->id.index, from);
         m->given &= ~serving_bit(v);
-        serve_suspect(s, m);
+        serve_again(s, m, from);
     }
     v->question = *f;
     serving_read(s, v, now_ms);
@@ -267,9 +273,12 @@ static struct serving *serve_find_read(struct snapshots *s, uint32_t group, uint
 
 dkv_err serve_read(struct snapshots *s, struct snapshot_read *op, uint64_t now_ms)
 {
-    const struct snapshot_marked *m = &s->marked[op->shard];
+    struct snapshot_marked *m = &s->marked[op->shard];
     uint64_t file = op->file == 0 ? m->words.hash : op->file;
     struct serving *v = serve_find_read(s, op->shard, file);
+    if (op->file != 0 && op->file == m->words.hash && op->offset == 0 && !m->suspect) {
+        serve_again(s, m, s->node->config.self); /* its name came with the first piece */
+    }
     if (v == NULL && file != m->words.hash) {
         return DKV_NOT_FOUND;
     }

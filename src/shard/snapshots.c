@@ -377,8 +377,8 @@ void snapshots_strip(struct snapshots *s, struct replica *r)
     }
 }
 
-/* The newest file is too old for a backup: one is taken as soon as none is on its way, and what failed before
- * has rested. */
+/* The newest file is too old for a backup, or suspect: one is taken as soon as none is on its way, and what
+ * failed before has rested. */
 static dkv_err snapshots_renew(struct snapshots *s, const struct snapshot_read *op)
 {
     uint64_t pace = op->rate / 1000;
@@ -396,11 +396,13 @@ static dkv_err snapshots_renew(struct snapshots *s, const struct snapshot_read *
 
 dkv_err snapshots_read(struct snapshots *s, struct snapshot_read *op, uint64_t now_ms)
 {
-    const struct replica *r = node_replica(s->node, op->shard);
+    struct replica *r = node_replica(s->node, op->shard);
     if (s->closing || r == NULL || replica_in_doubt(r)) {
         return DKV_NOT_FOUND;
     }
-    bool old = s->marked[op->shard].id.index < op->at_least || s->marked[op->shard].id.index == 0;
+    const struct snapshot_marked *m = &s->marked[op->shard];
+    bool old =
+        m->id.index < op->at_least || m->id.index == 0 || (m->suspect && node_disk_lets_snapshot(s->node, r));
     return op->file == 0 && old ? snapshots_renew(s, op) : serve_read(s, op, now_ms);
 }
 

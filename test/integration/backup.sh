@@ -151,3 +151,16 @@ say "the backup that was made meanwhile: nothing is torn"
 expect 0 ctl -t 60s restore --overwrite "$DIR/hot"
 pairs_are_whole
 expect_out "$(wc -l <"$DIR/before")" ctl -t 60s scan --count
+
+say "the only snapshot of a shard rots: a backup has it written anew, and the node can start from that"
+expect 0 ctl backup --rate 0 "$DIR/sound"
+for file in "$DIR"/n1/snapshots/*; do
+    [[ $(stat -c %s "$file") -lt 1000000 ]] || rotten=$file
+done
+printf 'rot!' | dd of="$rotten" bs=1 seek=900000 conv=notrunc status=none
+expect 0 ctl backup --rate 0 "$DIR/mended"
+[[ $ERR == *'its snapshot is damaged'* ]] || fail "said $ERR"
+expect 0 ctl backup verify "$DIR/mended"
+node_stop n1
+cluster_restart_all
+expect_out "$(wc -l <"$DIR/before")" ctl -t 60s scan --count
