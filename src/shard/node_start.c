@@ -419,6 +419,9 @@ static void node_on_journal_closed(void *ctx, dkv_err err)
     if (err != DKV_OK) {
         log_error("event=journal_close err=\"%s\"", err_text(err));
     }
+    if (err != DKV_OK && err != DKV_NO_SPACE) { /* a full disk was told long ago, and has lost nothing */
+        node_on_disk_failure(ctx, err);
+    }
     node_closed_part(ctx);
 }
 

@@ -136,7 +136,7 @@ static void host_on_change(void *ctx)
 static void host_on_fatal(void *ctx, enum fatal code, const char *why)
 {
     struct host *h = ctx;
-    if (h->up && h->ended == 0) { /* one that is being killed has nothing to say any more */
+    if ((h->up || h->closing) && h->ended == 0) { /* one that is being killed has nothing to say any more */
         h->ended = (unsigned)code;
         snprintf(h->why, sizeof h->why, "%s", why);
     }

@@ -679,6 +679,20 @@ static void on_health(struct router_call *call, const struct reply *reply)
     pack_doc_free(doc);
 }
 
+START_TEST(a_node_whose_last_write_fails_does_not_end_as_if_all_were_well)
+{
+    struct asked a;
+    begin(1, 0);
+    struct host *h = &world->hosts[1];
+    ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+    memdisk_fail_write(h->disk, 0, DKV_IO);
+    world_stop(world, 1);
+    pass_ms(world, 1000);
+    ck_assert_uint_eq(h->ended, FATAL_STORAGE);
+    world_start(world, 1);
+}
+END_TEST
+
 START_TEST(health_names_the_reason)
 {
     struct router_call call = {.request = {.op = OP_HEALTH}, .cb = on_health};
@@ -722,6 +736,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with);
     tcase_add_test(t, a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_leads);
     tcase_add_test(t, leaders_stay_where_every_disk_is_slow);
+    tcase_add_test(t, a_node_whose_last_write_fails_does_not_end_as_if_all_were_well);
     tcase_add_test(t, health_names_the_reason);
     suite_add_tcase(s, t);
     return s;
