@@ -45,29 +45,40 @@ static bool admit_is_op_adding(const struct txn_op *op)
 
 /* ---- sizes -------------------------------------------------------------------------------------------- */
 
-/* False: it was refused. */
-static bool admit_size(struct router_call *call, const char *what, size_t bytes, uint32_t max)
+static bool admit_is_within(const struct router *r, const char *what, size_t bytes, uint32_t max,
+                            struct buf *why)
 {
-    if (bytes <= max) {
-        return true;
+    if (bytes > max) {
+        buf_printf(why, "the %s has %zu bytes: allowed are up to %u (--max-%s of node %s)", what, bytes, max,
+                   what, node_name(r->config.node));
     }
+    return bytes <= max;
+}
+
+bool admit_fits(const struct router *r, struct slice key, struct slice value, struct buf *why)
+{
+    return admit_is_within(r, "key", key.len, r->config.limits.key, why) &&
+           admit_is_within(r, "value", value.len, r->config.limits.value, why);
+}
+
+static bool admit_pair(struct router_call *call, struct slice key, struct slice value)
+{
     struct buf why = {0};
-    buf_printf(&why, "the %s has %zu bytes: allowed are up to %u (--max-%s of node %s)", what, bytes, max,
-               what, node_name(call->router->config.node));
-    admit_refuse(call, DKV_TOO_LARGE, &why);
-    return false;
+    bool fits = admit_fits(call->router, key, value, &why);
+    if (!fits) {
+        admit_refuse(call, DKV_TOO_LARGE, &why);
+    }
+    return fits;
 }
 
 /* What the operations of a body put. */
 static bool admit_ops(struct router_call *call)
 {
-    const struct router_limits *limits = &call->router->config.limits;
     struct txn_reader r;
     admit_first_op(&r, call->request.value);
     for (uint32_t i = 0; i < r.counts.then_ops + r.counts.else_ops; i++) {
         struct txn_op op = txn_next_op(&r);
-        if (admit_is_op_adding(&op) && (!admit_size(call, "key", op.key.len, limits->key) ||
-                                        !admit_size(call, "value", op.value.len, limits->value))) {
+        if (admit_is_op_adding(&op) && !admit_pair(call, op.key, op.value)) {
             return false;
         }
     }
@@ -76,7 +87,6 @@ static bool admit_ops(struct router_call *call)
 
 bool admit_sizes(struct router_call *call)
 {
-    const struct router_limits *limits = &call->router->config.limits;
     const struct request *q = &call->request;
     if (q->op == OP_TXN || q->op == OP_MPUT) {
         return admit_ops(call);
@@ -84,8 +94,7 @@ bool admit_sizes(struct router_call *call)
     if (q->op != OP_PUT && q->op != OP_INCR && q->op != OP_LOCK) {
         return true;
     }
-    return admit_size(call, "key", q->key.len, limits->key) &&
-           admit_size(call, "value", q->value.len, limits->value);
+    return admit_pair(call, q->key, q->value);
 }
 
 /* ---- memory and disk ---------------------------------------------------------------------------------- */

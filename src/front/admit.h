@@ -16,6 +16,9 @@ bool admit_level(struct router_call *call);
 /* --max-key and --max-value: of what may add a key, at every node it passes. Bodies are checked ones. */
 bool admit_sizes(struct router_call *call);
 
+/* The same of one pair, before there is a call. False: why has the sentence. */
+bool admit_fits(const struct router *r, struct slice key, struct slice value, struct buf *why);
+
 /* About what a write will take at most: in the log, in the state, and among the last changes that watchers
  * see. */
 uint64_t admit_bytes(const struct request *q);

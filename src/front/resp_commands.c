@@ -73,7 +73,7 @@ static const struct resp_command commands[] = {
      RESP_ASKS(resp_setex_ask, resp_set_tell)},
     {"pttl", 2, READS_KEY, "KEY", "How many ms a key lives", RESP_ASKS(resp_key_ask, resp_ttl_tell)},
     {"put", 3, WRITES_KEY, "KEY VALUE", "Set a key", RESP_ASKS(resp_set_ask, resp_set_tell)},
-    {"quit", 1, RESP_AT_ONCE | NO_KEY, "", "End the connection", RESP_SAYS(resp_quit)},
+    {"quit", -1, RESP_AT_ONCE | NO_KEY, "", "End the connection", RESP_SAYS(resp_quit)},
     {"readonly", 1, RESP_NO_MULTI | NO_KEY, "", "Read what this node has, be it old",
      RESP_SAYS(resp_readonly)},
     {"readwrite", 1, RESP_NO_MULTI | NO_KEY, "", "Read the newest again", RESP_SAYS(resp_readwrite)},

@@ -36,9 +36,11 @@ bool resp_ttl(const struct resp_ask *a, int64_t number, unsigned unit, int64_t *
     if ((unit & RESP_SECONDS) != 0 && __builtin_mul_overflow(number, 1000, &number)) {
         return false;
     }
-    if ((unit & RESP_MOMENT) != 0 &&
-        (unix_ms == NULL || __builtin_sub_overflow(number, (int64_t)unix_ms(), &number))) {
+    if ((unit & RESP_MOMENT) != 0 && unix_ms == NULL) {
         return false;
+    }
+    if ((unit & RESP_MOMENT) != 0 && number > 0) { /* before 1970 is past as it is */
+        number -= (int64_t)unix_ms();
     }
     *ttl_ms = number;
     return number <= (int64_t)TTL_MS_MAX;

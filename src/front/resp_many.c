@@ -6,6 +6,7 @@
  * piece by piece, once it is its turn. */
 #include "front/resp_internal.h"
 
+#include "front/admit.h"
 #include "proto/txn.h"
 #include "proto/value.h"
 
@@ -81,6 +82,23 @@ static void many_next(struct resp_ask *a)
                                            .consistency = a->consistency};
 }
 
+/* A pair that is too large is refused before the first request, or those before it would be stored. */
+static bool many_admit(const struct resp_ask *a, const struct resp_out *out)
+{
+    struct resp_args args = a->args;
+    struct buf why = {0};
+    bool fits = true;
+    while (fits && a->many->kind == TXN_PUT && args.n > 0) {
+        struct txn_op op = many_take(a->many, &args);
+        fits = admit_fits(a->ask.conn->door->router, op.key, op.value, &why);
+    }
+    if (!fits) {
+        resp_put_refusal(out, OP_MPUT, &(struct reply){.err = DKV_TOO_LARGE, .detail = buf_slice(&why)});
+    }
+    buf_fini(&why);
+    return fits;
+}
+
 bool resp_many_ask(struct resp_ask *a, const struct resp_out *out)
 {
     a->many = many_kinds;
@@ -89,6 +107,9 @@ bool resp_many_ask(struct resp_ask *a, const struct resp_out *out)
     }
     if (a->args.n % a->many->step != 0) {
         resp_fail(out, "wrong number of arguments for '%s' command", a->command->name);
+        return false;
+    }
+    if (!many_admit(a, out)) {
         return false;
     }
     a->most = a->many->most;

@@ -51,7 +51,8 @@ static const struct {
 static bool set_take_ttl(struct set_terms *terms, struct slice word, struct resp_args *args)
 {
     for (size_t i = 0; i < sizeof set_ttls / sizeof set_ttls[0]; i++) {
-        if (text_is(word, set_ttls[i].word) && args->n > 0 && !terms->has_ttl && !terms->keeps_ttl) {
+        bool contradicts = terms->keeps_ttl || (terms->has_ttl && terms->ttl_unit != set_ttls[i].unit);
+        if (text_is(word, set_ttls[i].word) && args->n > 0 && !contradicts) {
             terms->has_ttl = true;
             terms->ttl = resp_next(args);
             terms->ttl_unit = set_ttls[i].unit;
@@ -184,10 +185,14 @@ bool resp_getex_ask(struct resp_ask *a, const struct resp_out *out)
     if (a->args.n == 0) {
         return true;
     }
-    struct slice word = resp_next(&a->args);
-    if ((!text_is(word, "persist") && !set_take_ttl(&terms, word, &a->args)) || a->args.n > 0) {
-        resp_fail(out, "syntax error");
-        return false;
+    for (bool persists = false; a->args.n > 0;) {
+        struct slice word = resp_next(&a->args);
+        if (text_is(word, "persist") && !terms.has_ttl) {
+            persists = true;
+        } else if (persists || !set_take_ttl(&terms, word, &a->args)) {
+            resp_fail(out, "syntax error");
+            return false;
+        }
     }
     if (terms.has_ttl && !set_for(a, terms.ttl, terms.ttl_unit, out)) {
         return false;

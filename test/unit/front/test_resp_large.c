@@ -306,6 +306,22 @@ START_TEST(a_request_that_waits_at_the_door_counts_there)
 }
 END_TEST
 
+/* It would be the second request of this MSET. */
+START_TEST(a_value_that_is_too_large_keeps_the_whole_mset_from_being_done)
+{
+    struct buf value = {0};
+    memset(buf_extend(&value, VALUE_BYTES_MAX + 1), 'v', VALUE_BYTES_MAX + 1);
+    struct slice words[] = {slice_str("MSET"), slice_str("x"), slice_str("1"), slice_str("y"),
+                            buf_slice(&value)};
+    guest_command_words(&guest, 5, words);
+    buf_fini(&value);
+    const char *heard = guest_hear(&guest);
+    ck_assert_msg(strstr(heard, "-ERR the value has 1048577 bytes") == heard, "%s", heard);
+    guest_command(&guest, "EXISTS x y");
+    ck_assert_str_eq(guest_hear(&guest), ":0");
+}
+END_TEST
+
 START_TEST(a_full_connection_is_not_read_ahead)
 {
     struct buf text = {0};
@@ -379,6 +395,7 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, clients_that_read_late_get_less_at_a_time_and_lose_nothing);
     tcase_add_test(t, pipelines_of_long_and_short_answers_all_come_to_their_end);
     tcase_add_test(t, a_request_that_waits_at_the_door_counts_there);
+    tcase_add_test(t, a_value_that_is_too_large_keeps_the_whole_mset_from_being_done);
     tcase_add_test(t, a_full_connection_is_not_read_ahead);
     tcase_add_test(t, of_too_many_half_sent_requests_the_oldest_are_closed);
     tcase_add_test(t, long_requests_over_their_bound_are_refused_and_short_ones_taken);
