@@ -232,8 +232,9 @@ static void client_turn_away(struct client_core *core, struct client_conn *conn,
 
 /* ---- answers ------------------------------------------------------------------------------------------ */
 
-static bool client_may_repeat(const struct client_call *call, dkv_err err, uint64_t now_ms)
+static bool client_may_repeat(const struct client_call *call, const struct reply *rep, uint64_t now_ms)
 {
+    dkv_err err = rep->err;
     if (err == DKV_UNKNOWN) { /* a read changes nothing, whatever became of it */
         return call->counts || !op_is_change(call->request.op);
     }
@@ -241,7 +242,7 @@ static bool client_may_repeat(const struct client_call *call, dkv_err err, uint6
         return true; /* this copy was held up; the next one has a time of its own */
     }
     return err == DKV_UNAVAILABLE || err == DKV_NOT_LEADER || err == DKV_WRONG_SHARD ||
-           (call->in_doubt && !write_is_settled(err));
+           (call->in_doubt && !reply_is_settled(call->request.op, rep));
 }
 
 static dkv_err client_take_greeting(struct client_core *core, struct client_conn *conn,
@@ -276,7 +277,7 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
                                const struct reply *rep)
 {
     pool_note_answer(core, call, rep, conn->heard_ms);
-    if (!client_may_repeat(call, rep->err, conn->heard_ms)) {
+    if (!client_may_repeat(call, rep, conn->heard_ms)) {
         call->reply = *rep;
         client_finish(core, call);
         return;
@@ -284,7 +285,8 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
     if (rep->err == DKV_UNKNOWN && call->counts) {
         client_doubt(core, call);
     }
-    client_note(core, conn, rep->detail.len > 0 ? rep->detail : slice_str(err_text(rep->err)), true);
+    const char *what = rep->err == DKV_OK ? "some of the keys were not taken" : err_text(rep->err);
+    client_note(core, conn, slice_or(rep->detail, what), true);
     client_wait_again(core, call, conn->heard_ms);
     client_turn_away(core, conn, conn->heard_ms);
 }

@@ -138,7 +138,7 @@ static bool once_goes_on(struct router_call *call, struct reply *reply)
     }
     once_hear(call, reply);
     call->in_doubt = call->in_doubt || reply->err == DKV_UNKNOWN;
-    bool settled = write_is_settled(reply->err) || (reply->err != DKV_UNKNOWN && !call->in_doubt);
+    bool settled = !call->in_doubt || reply_is_settled(call->request.op, reply);
     bool time_left =
         router_now(r) < call->deadline_ms && node_clock(router_node(r)) < call->request.until && !r->stopped;
     if (time_left && once_is_unwelcome(call, reply)) {

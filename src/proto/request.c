@@ -1,5 +1,7 @@
-/* request.c - the names of the operations. */
+/* request.c - the names of the operations, and what kinds of them and of their answers there are. */
 #include "proto/request.h"
+
+#include "proto/txn.h"
 
 static const char *const op_names[OPS_END] = {
     [OP_HELLO] = "hello",
@@ -109,6 +111,20 @@ bool write_id_is_set(const struct write_id *id)
 bool write_is_settled(dkv_err err)
 {
     return err == DKV_OK || err == DKV_NOT_FOUND || err == DKV_CONDITION || err == DKV_NOT_A_NUMBER;
+}
+
+bool reply_is_settled(enum op op, const struct reply *reply)
+{
+    if (op != OP_MPUT || reply->err != DKV_OK) {
+        return reply->repeated || write_is_settled(reply->err);
+    }
+    struct txn_results results;
+    bool settled = txn_results_init(&results, reply->value) == DKV_OK;
+    for (uint32_t i = 0; settled && i < results.n; i++) {
+        struct txn_result result;
+        settled = txn_next_result(&results, &result) == DKV_OK && write_is_settled(result.err);
+    }
+    return settled;
 }
 
 bool op_is_change(enum op op)

@@ -181,6 +181,10 @@ bool write_id_is_set(const struct write_id *id);
  * shard's log gave it. Any other one leaves a copy that was sent before as it was. */
 bool write_is_settled(dkv_err err);
 
+/* The same of a whole reply. What the shard remembered is settled, whatever it says; an mput only when every
+ * key is. */
+bool reply_is_settled(enum op op, const struct reply *reply);
+
 /* True for those and for what else may not be done twice: one that was sent and not answered may have
  * happened, and is not sent again. */
 bool op_is_change(enum op op);

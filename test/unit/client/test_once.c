@@ -4,6 +4,8 @@
 
 #include "base/mem.h"
 #include "base/reader.h"
+#include "proto/native.h"
+#include "proto/txn.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -272,6 +274,68 @@ START_TEST(once_in_doubt_no_copy_is_good_for_longer_than_the_first)
 }
 END_TEST
 
+/* The first copy is lost with its connection, and the second one is on its way. */
+static void probe_in_doubt(struct rig *r, struct probe *p, enum op op)
+{
+    once_init(r, 1);
+    probe_start(r, p, &(struct request){.op = op, .value = slice_str("a body")});
+    rig_come_up(r);
+    ck_assert(rig_until_request(r));
+    rig_close(r, r->last.conn, "broken");
+    rig_come_up(r);
+    ck_assert(rig_until_request(r));
+}
+
+static void rig_reply(struct rig *r, const struct reply *reply)
+{
+    struct buf out = {0};
+    native_put_reply(&out, r->last.id, reply);
+    rig_bytes(r, r->last.conn, buf_slice(&out));
+    buf_fini(&out);
+}
+
+/* An mput of two keys, of which the first is done. */
+static void rig_reply_to_mput(struct rig *r, dkv_err second)
+{
+    struct buf body = {0};
+    txn_put_results(&body, true, 2);
+    txn_put_result(&body, &(struct txn_result){.err = DKV_OK});
+    txn_put_result(&body, &(struct txn_result){.err = second});
+    rig_reply(r, &(struct reply){.value = buf_slice(&body)});
+    buf_fini(&body);
+}
+
+START_TEST(no_key_of_an_mput_in_doubt_is_said_not_to_be_applied)
+{
+    struct rig r;
+    struct probe p;
+    bool heals = _i == 1;
+    probe_in_doubt(&r, &p, OP_MPUT);
+    rig_reply_to_mput(&r, DKV_UNAVAILABLE);
+    ck_assert_uint_eq(p.fired, 0);
+    while (rig_until_request(&r) && p.fired == 0) {
+        rig_reply_to_mput(&r, heals ? DKV_OK : DKV_UNAVAILABLE);
+    }
+    ck_assert_uint_eq(p.fired, 1);
+    ck_assert_int_eq(p.err, heals ? DKV_OK : DKV_UNKNOWN);
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(a_refusal_that_the_shard_remembers_ends_the_doubt)
+{
+    struct rig r;
+    struct probe p;
+    probe_in_doubt(&r, &p, OP_TXN);
+    rig_reply(&r, &(struct reply){.err = DKV_TOO_LARGE});
+    ck_assert_uint_eq(p.fired, 0);
+    ck_assert(rig_until_request(&r));
+    rig_reply(&r, &(struct reply){.err = DKV_TOO_LARGE, .repeated = true});
+    ck_assert_int_eq(p.err, DKV_TOO_LARGE);
+    rig_fini(&r);
+}
+END_TEST
+
 /* ---- against a store that applies each once ------------------------------------------------------------ */
 
 /* Whatever the network and the servers do: a write that is done was applied once, one that is unavailable
@@ -412,6 +476,8 @@ Suite *once_suite(void)
     tcase_add_test(t, a_write_refused_by_every_node_until_the_deadline_is_unavailable);
     tcase_add_test(t, until_is_by_the_clock_of_the_node_asked_and_new_for_each_copy);
     tcase_add_test(t, too_late_is_repeated_when_the_time_was_over);
+    tcase_add_loop_test(t, no_key_of_an_mput_in_doubt_is_said_not_to_be_applied, 0, 2);
+    tcase_add_test(t, a_refusal_that_the_shard_remembers_ends_the_doubt);
     tcase_add_test(t, once_in_doubt_no_copy_is_good_for_longer_than_the_first);
     tcase_add_test(t, no_outcome_is_ever_wrong_and_few_are_unknown);
     suite_add_tcase(s, t);
