@@ -210,7 +210,7 @@ static void many_put_partial(const struct resp_ask *a, dkv_err err, struct slice
     struct buf why = {0};
     buf_put_text(&why, "some of the keys were changed, others not: ");
     buf_put(&why, slice_or(detail, err_text(err)));
-    if (err == DKV_UNAVAILABLE) {
+    if (err != DKV_UNKNOWN) { /* every other code would say that nothing was done */
         resp_put_error(out, "TRYAGAIN", buf_slice(&why));
     } else {
         resp_put_refusal(out, a->many->all, &(struct reply){.err = err, .detail = buf_slice(&why)});

@@ -583,9 +583,21 @@ START_TEST(over_the_memory_limit_it_is_oom_and_deletes_go_on)
     ASK_AT_ONCE("SET a 1", "SET b 1", "SET c 1");
     router_set_limits(r, &(struct router_limits){.memory = 1});
     ck_assert_msg(strncmp(ASK("SET d 1"), "-OOM ", 5) == 0, "%s", guest.text);
-    ck_assert_msg(strncmp(ASK("MSET d 1 e 2 f 3"), "-OOM ", 5) == 0, "%s", guest.text);
+    ck_assert_msg(strncmp(ASK("MSET d 1 {d}e 2 {d}f 3"), "-OOM ", 5) == 0, "%s", guest.text);
     ck_assert_str_eq(ASK("DEL a b"), ":2");
     ck_assert_str_eq(ASK_AT_ONCE("GET c", "DEL c", "DEL c", "DEL c"), "$1 1 :1 :0 :0");
+}
+END_TEST
+
+/* Clients go by the code, and OOM says that nothing was done. */
+START_TEST(an_mset_that_only_some_shards_have_room_for_is_to_be_tried_again)
+{
+    struct world *w = hall.world;
+    uint32_t full = world_leader(w, 1) != 1 ? world_leader(w, 1) : world_leader(w, 2);
+    ASK("MSET a 1 b 1 c 1 d 1 e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1");
+    router_set_limits(w->hosts[full].router, &(struct router_limits){.memory = 1});
+    const char *heard = ASK("MSET a 2 b 2 c 2 d 2 e 2 f 2 g 2 h 2 i 2 j 2 k 2 l 2");
+    ck_assert_str_eq(heard, "-TRYAGAIN some of the keys were changed, others not: limit reached");
 }
 END_TEST
 
@@ -717,6 +729,7 @@ Suite *resp_suite(void)
     tcase_add_test(t, a_scan_sees_every_key_once_while_others_come_and_go);
     tcase_add_test(t, without_a_quorum_writes_are_refused_and_readonly_goes_on);
     tcase_add_test(t, over_the_memory_limit_it_is_oom_and_deletes_go_on);
+    tcase_add_test(t, an_mset_that_only_some_shards_have_room_for_is_to_be_tried_again);
     tcase_add_test(t, a_person_is_answered_in_lines);
     tcase_add_test(t, what_begins_otherwise_is_answered_in_the_protocol_to_its_end);
     tcase_add_test(t, bytes_that_are_no_request_end_the_connection_behind_all_answers);
