@@ -32,6 +32,11 @@ static void detour_ask(struct router *r, uint32_t shard)
     }
 }
 
+bool detour_is_probe(const struct router_call *call)
+{
+    return call->cb == detour_on_answer;
+}
+
 uint32_t detour_find(struct router_call *call)
 {
     struct router *r = call->router;
@@ -39,7 +44,7 @@ uint32_t detour_find(struct router_call *call)
     if (call->request.forwarded) {
         return 0;
     }
-    if (call->cb == detour_on_answer) {
+    if (detour_is_probe(call)) {
         return router_replica_from(r, call->shard, call->attempts);
     }
     if (router_now(r) < d->until_ms && peers_up(node_peers(r->config.node), d->node)) {

@@ -28,6 +28,10 @@ struct detour {
     uint64_t ask_ms;   /* and when the next may be asked */
 };
 
+/* Is it one of the questions that look for a way? They have little time and go to all replicas, so that one
+ * fails says nothing against its node. */
+bool detour_is_probe(const struct router_call *call);
+
 /* No direct way leads from here to the leader: the node to send the call to; 0: none is known yet. */
 uint32_t detour_find(struct router_call *call);
 

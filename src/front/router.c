@@ -246,6 +246,19 @@ void router_note_failure(struct router *r, uint32_t shard, uint32_t node)
     }
 }
 
+/* A node that has said nothing for an election timeout may be frozen, and then it is for all shards. Many calls
+ * find that at once: the first one counts. */
+static void router_note_silence(struct router *r, uint32_t node, uint64_t now)
+{
+    if (now < r->silence_noted_ms + r->config.election_ms) {
+        return;
+    }
+    r->silence_noted_ms = now;
+    for (uint32_t shard = 0; shard < node_map(r->config.node)->shard_count; shard++) {
+        router_note_failure(r, shard, node);
+    }
+}
+
 static void router_on_forwarded(struct forward *f, const struct reply *reply)
 {
     struct router_call *call = CONTAINER(f, struct router_call, forward);
@@ -254,8 +267,12 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
     if (call->request.detour) {
         detour_heard(call, reply);
     }
-    if (reply->node.len == 0 || reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER) {
+    bool failed = reply->node.len == 0 || reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER;
+    if (failed && !detour_is_probe(call)) {
         router_note_failure(r, call->shard, f->node);
+    }
+    if (reply->node.len == 0 && now >= call->stage_ms + r->config.election_ms) {
+        router_note_silence(r, f->node, now);
     }
     if (reply->err == DKV_UNAVAILABLE && now >= call->patience_ms && router_has_second_try(call)) {
         call->strays++; /* that replica may be frozen or cut off, and the next one well */

@@ -46,6 +46,7 @@ struct router {
     struct once once;
     struct detour detours[SHARDS_MAX + 1];
     uint32_t asked[SHARDS_MAX + 1]; /* where router_any_replica() and watches begin */
+    uint64_t silence_noted_ms;      /* when that was last moved off a silent node for all shards */
     struct watches watches;
     struct tally tally;
     struct request_log log;

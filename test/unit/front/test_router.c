@@ -80,6 +80,30 @@ START_TEST(a_node_without_a_replica_reads_past_one_that_is_frozen_or_cut_off)
 }
 END_TEST
 
+/* A scan asks 16 shards at a time, and has not the time to learn it of each. */
+START_TEST(that_a_node_is_frozen_is_learned_once_for_all_shards)
+{
+    struct world *w = running(5, 20);
+    unsigned slow = 0;
+    for (unsigned i = 0; i < 200; i++) {
+        if (i == 100) {
+            world_sleep(w, 3, 600000);
+            pass_ms(w, 5 * WORLD_ELECTION_MS);
+        }
+        char key[16];
+        snprintf(key, sizeof key, "key%u", i % 100);
+        struct asked a;
+        struct request g = get(key, READ_LINEARIZABLE);
+        uint64_t begun = w->now_ms;
+        ask(w, 1, &g, &a);
+        ck_assert_int_eq(a.reply.err, DKV_NOT_FOUND);
+        slow += w->now_ms - begun >= WORLD_ELECTION_MS;
+    }
+    ck_assert_uint_eq(slow, 1);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(without_a_majority_stale_reads_go_on_and_all_else_is_unavailable)
 {
     struct world *w = running(3, 1);
@@ -505,6 +529,7 @@ Suite *router_suite(void)
     tcase_add_test(t, any_node_takes_any_request);
     tcase_add_test(t, a_stale_read_at_a_node_without_a_replica_is_passed_on_and_says_so);
     tcase_add_loop_test(t, a_node_without_a_replica_reads_past_one_that_is_frozen_or_cut_off, 0, 3);
+    tcase_add_test(t, that_a_node_is_frozen_is_learned_once_for_all_shards);
     tcase_add_test(t, without_a_majority_stale_reads_go_on_and_all_else_is_unavailable);
     tcase_add_test(t, who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask_elsewhere);
     tcase_add_test(t, what_all_nodes_are_asked_is_answered_without_a_silent_one_while_its_client_still_waits);
