@@ -248,17 +248,25 @@ static void reads_wait(struct router_call *call, struct replica *replica, struct
     replica_read(replica, &call->read);
 }
 
-static void reads_session(struct router_call *call, struct replica *replica)
+/* How many entries of those that the call's token has seen are not applied here. */
+static uint64_t reads_lacking(const struct router_call *call, struct replica *replica)
 {
     struct token_place place = {0};
-    bool seen = token_find(&call->promise.seen, call->shard, &place);
     uint64_t applied = state_index(replica_state(replica));
-    bool ahead = seen && place.index > applied;
-    bool far = ahead && place.index - applied > GROUP_INFLIGHT_ENTRIES; /* it may never come */
-    if (call->promise.seen.now || far || (ahead && reads_is_late(call))) {
+    return token_find(&call->promise.seen, call->shard, &place) && place.index > applied
+               ? place.index - applied
+               : 0;
+}
+
+static void reads_session(struct router_call *call, struct replica *replica)
+{
+    uint64_t lacking = reads_lacking(call, replica);
+    bool far = lacking > GROUP_INFLIGHT_ENTRIES; /* it may never come */
+    if (call->promise.seen.now || far || (lacking > 0 && reads_is_late(call))) {
         reads_wait(call, replica, (struct replica_read){.wait = WAIT_CONFIRMED});
-    } else if (ahead) {
-        reads_wait(call, replica, (struct replica_read){.wait = WAIT_APPLIED, .index = place.index});
+    } else if (lacking > 0) {
+        uint64_t index = state_index(replica_state(replica)) + lacking;
+        reads_wait(call, replica, (struct replica_read){.wait = WAIT_APPLIED, .index = index});
     } else {
         reads_serve(call, replica, READ_SESSION);
     }
@@ -296,12 +304,14 @@ static void reads_go(struct router_call *call, struct replica *replica)
 
 void reads_begin(struct router_call *call, struct replica *replica)
 {
-    bool first = call->request.op != OP_READ_INDEX && call->request.consistency == READ_LINEARIZABLE &&
-                 call->strays == 0;
-    bool leaves = first && replica_is_behind(replica);
-    if (leaves && call->request.forwarded) {
+    const struct request *q = &call->request;
+    bool first = q->op != OP_READ_INDEX && call->strays == 0;
+    bool confirms = first && q->consistency == READ_LINEARIZABLE;
+    bool lacks = first && q->consistency == READ_SESSION && !q->forwarded && reads_lacking(call, replica) > 0;
+    bool leaves = (confirms || lacks) && replica_is_behind(replica);
+    if (leaves && q->forwarded) {
         router_fail(call, DKV_NOT_LEADER, NULL);
-    } else if (first && !call->request.forwarded && replica_status(replica)->leader == 0) {
+    } else if (confirms && !q->forwarded && replica_status(replica)->leader == 0) {
         router_pass_on(call); /* nothing can be confirmed here, but perhaps by who reaches the leader */
     } else if (leaves) {
         reads_stray(call);

@@ -397,6 +397,35 @@ START_TEST(a_follower_without_room_goes_on_voting_and_catches_up_when_it_has_roo
 }
 END_TEST
 
+START_TEST(session_reads_do_not_wait_for_a_follower_that_is_known_to_be_far_behind)
+{
+    struct asked a;
+    begin(3, 0);
+    uint32_t leader = world_leader(world, SHARD);
+    uint32_t full = leader % 3 + 1;
+    leave_room(full, 0);
+    for (int i = 0; i < 20; i++) {
+        struct request p = large_put();
+        p.want_token = true;
+        ask(world, leader, &p, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+    }
+    struct asked got;
+    struct request first = get("other", READ_LINEARIZABLE);
+    ask(world, full, &first, &got); /* so it hears how far the log is */
+    struct request g = get("k", READ_SESSION);
+    g.token = asked_token(&a);
+    g.keys_only = true;
+    uint64_t begun = world->now_ms;
+    for (int i = 0; i < 20; i++) {
+        ask(world, full, &g, &got);
+        ck_assert_uint_eq(got.reply.id, a.reply.id);
+        ck_assert(got.reply.forwarded);
+    }
+    ck_assert_uint_lt(world->now_ms - begun, 20 * WORLD_ELECTION_MS / 4); /* each would wait for half */
+}
+END_TEST
+
 START_TEST(leaders_leave_a_slow_disk_and_do_not_come_back_at_once)
 {
     struct asked a;
@@ -726,6 +755,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, the_only_snapshot_that_has_to_be_written_needs_room_but_once);
     tcase_add_test(t, snapshots_that_cannot_all_be_written_leave_the_room_to_deletes);
     tcase_add_test(t, a_follower_without_room_goes_on_voting_and_catches_up_when_it_has_room);
+    tcase_add_test(t, session_reads_do_not_wait_for_a_follower_that_is_known_to_be_far_behind);
     tcase_add_test(t, leaders_leave_a_slow_disk_and_do_not_come_back_at_once);
     tcase_add_test(t, a_follower_with_a_slow_disk_is_sent_no_more_than_it_takes_and_catches_up);
     tcase_add_test(t, a_busy_shard_leaves_others_their_share_of_a_slow_disk);
