@@ -195,9 +195,8 @@ static void import_run(struct import *m, uv_loop_t *loop)
     uint64_t begun_us = session_now_us();
     progress_begin(&m->progress, m->ctl, "keys", import_size(&st, m->in.fd), begun_us);
     uv_timer_init(loop, &m->tick);
-    if (m->progress.on) {
-        uv_timer_start(&m->tick, import_on_tick, PROGRESS_EVERY_MS, PROGRESS_EVERY_MS);
-    }
+    /* Also without a terminal: a loop with nothing to wait for does not look for Ctrl-C. */
+    uv_timer_start(&m->tick, import_on_tick, PROGRESS_EVERY_MS, PROGRESS_EVERY_MS);
     session_guard(m->ctl, import_on_interrupt, m);
     import_loop(m, loop);
     session_unguard(m->ctl);

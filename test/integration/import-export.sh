@@ -146,6 +146,17 @@ exec {slow}>&-
 [[ $code == 130 && $(<"$DIR/said") == *'stopped after line 2; of the lines so far 2 are stored, 0 malformed'* ]] ||
     fail "an import that was interrupted left with $code: $(<"$DIR/said")"
 
+say "also among malformed lines of a file, for which it waits for nobody"
+seq 100000 >"$DIR/no-tabs"
+mkfifo "$DIR/complaints" # it cannot get far before they are read
+"$BIN/dkvctl" -e "$ENDPOINTS" import --keep-going --format tsv "$DIR/no-tabs" 2>"$DIR/complaints" &
+import=$!
+OTHERS+=("$import")
+{ read -r _ && kill -INT "$import" && tail -n 1; } <"$DIR/complaints" >"$DIR/said"
+code=0
+wait "$import" || code=$?
+[[ $code == 130 && $(<"$DIR/said") != *'line 100000'* ]] || fail "it left with $code: $(<"$DIR/said")"
+
 say "too large: exit 8, also a line without an end"
 {
     printf 'k\tv\n'
