@@ -5,6 +5,7 @@
 
 #include "base/rng.h"
 #include "peer/greeting.h"
+#include "peer/peers_internal.h"
 
 #include <check.h>
 #include <inttypes.h>
@@ -301,6 +302,29 @@ START_TEST(a_hello_that_never_ends_is_sent_away)
 }
 END_TEST
 
+/* A connection lingers until its refusal is taken. */
+START_TEST(refused_strangers_who_do_not_read_hold_no_more_connections_than_silent_ones)
+{
+    static struct stranger crowd[300];
+    struct hello hello = hello_of_n1();
+    hello.to = 3;
+    for (size_t i = 0; i < 300; i++) {
+        struct buf b = {0};
+        put_hello(&hello, &b);
+        stranger_call(&w, &w.n2, &crowd[i]);
+        crowd[i].stream->ops->pause(crowd[i].stream, true);
+        stranger_say(&w, &crowd[i], buf_slice(&b));
+        buf_fini(&b);
+    }
+    ck_assert_uint_eq(peers_stats(w.n2.peers)->refused, 300);
+    ck_assert_uint_eq(w.n2.peers->streams, 256);
+    for (size_t i = 0; i < 300; i++) {
+        stranger_forget(&crowd[i]);
+    }
+    stranger_call(&w, &w.n2, &s); /* for the teardown */
+}
+END_TEST
+
 START_TEST(silent_strangers_cannot_keep_a_peer_out)
 {
     static struct stranger crowd[300];
@@ -395,6 +419,7 @@ Suite *hostile_suite(void)
     tcase_add_test(t, nothing_but_an_answer_may_come_over_a_dialed_connection);
     tcase_add_test(t, a_stranger_who_stays_silent_is_sent_away);
     tcase_add_test(t, a_hello_that_never_ends_is_sent_away);
+    tcase_add_test(t, refused_strangers_who_do_not_read_hold_no_more_connections_than_silent_ones);
     tcase_add_test(t, silent_strangers_cannot_keep_a_peer_out);
     tcase_add_test(t, a_thousand_connections_of_one_peer_leave_one);
     tcase_add_test(t, random_damage_is_refused_or_waits);
