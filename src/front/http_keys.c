@@ -30,14 +30,16 @@ static void http_on_changed(struct http_call *c, const struct reply *reply)
     http_answer_json(c, 200, &body);
 }
 
+static void http_on_got_raw(struct http_call *c, const struct reply *reply)
+{
+    struct buf body = {0};
+    buf_put(&body, value_unmarked(reply->value));
+    http_answer(c, http_terms_status(c, reply), "application/octet-stream", &body);
+}
+
 static void http_on_got_value(struct http_call *c, const struct reply *reply)
 {
     struct buf body = {0};
-    if (http_has(c, PARAM_RAW)) {
-        buf_put(&body, value_unmarked(reply->value));
-        http_answer(c, http_terms_status(c, reply), "application/octet-stream", &body);
-        return;
-    }
     buf_put_text(&body, "{\"key\":");
     json_text_put(c->key, &body);
     buf_put_text(&body, ",\"value\":");
@@ -124,7 +126,10 @@ void http_delete_key(struct http_call *c)
 
 void http_get_value(struct http_call *c)
 {
-    http_read(c, http_on_got_value);
+    bool raw = false;
+    if (http_take_switch(c, PARAM_RAW, &raw)) {
+        http_read(c, raw ? http_on_got_raw : http_on_got_value);
+    }
 }
 
 void http_put_value(struct http_call *c)

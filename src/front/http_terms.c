@@ -101,7 +101,11 @@ static bool http_take_match(struct http_call *c)
         c->by_match = true;
         q->condition = CONDITION_ABSENT;
     }
-    return true;
+    return !c->by_match || q->op == OP_PUT || q->op == OP_DELETE ||
+           http_refuse(c,
+                       q->condition == CONDITION_ABSENT ? "\"header\",\"If-None-Match\""
+                                                        : "\"header\",\"If-Match\"",
+                       "It is for PUT and DELETE; a transaction can compare", "value_error");
 }
 
 static bool http_take_condition(struct http_call *c)

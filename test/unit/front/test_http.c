@@ -109,6 +109,8 @@ START_TEST(json_that_is_no_string_is_its_text_to_who_reads_bytes)
 {
     check(1, "PUT /kv/n\n" JSON "{\"value\":5}", "200 *");
     check(2, "GET /v1/kv/n?raw\n" HOST "\n", "200 5");
+    check(2, "GET /v1/kv/n?raw=false\n" HOST "\n", "200 {\"key\":\"n\",*}");
+    check(2, "GET /v1/kv/n?raw=maybe\n" HOST "\n", "422 *");
     check(1, "PUT /kv/m\n" HOST "\n5", "200 *");
     check(2,
           "POST /v1/txn\n" JSON
@@ -205,6 +207,9 @@ static const struct {
     {"PUT /kv/k\n" HOST "If-None-Match: \"2\"\n\nx", "422 *"},
     {"PUT /kv/k?cas=2&if_id=2\n" HOST "\nx", "422 *"},
     {"PUT /kv/k?cas=2\n" HOST "If-Match: \"2\"\n\nx", "422 *"},
+    {"POST /v1/incr/k\n" HOST "If-Match: \"9\"\n\n", "422 *PUT and DELETE*"},
+    {"POST /v1/txn\n" HOST "If-None-Match: *\n\n{\"then\":[{\"op\":\"delete\",\"key\":\"k\"}]}",
+     "422 *PUT and DELETE*"},
 };
 
 START_TEST(a_write_counts_under_its_condition_alone)
