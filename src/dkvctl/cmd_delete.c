@@ -68,6 +68,12 @@ static int delete_keys(struct ctl *ctl, struct delete *d, int n, char **keys)
     for (int i = 0; i < n && code == 0; i++) {
         req.key = slice_str(keys[i]);
         code = delete_one(ctl, d, &req);
+        session_renew(ctl); /* --timeout is for a key */
+        if (code != 0 && n > 1) {
+            out_error("delete: stopped at key %d of %d; %" PRIu64
+                      " are deleted, those behind it were not sent",
+                      i + 1, n, d->gone);
+        }
     }
     delete_print(ctl, d, n);
     if (code == 0 && d->must_exist && d->missing.len > 0) {

@@ -102,7 +102,7 @@ int ctl_run_batch(struct ctl *ctl)
         bool failed = code != 0 && !ctl_is_answer(own.command, code);
         if (failed) {
             out_error("line %lu failed%s", number, ctl->keep_going ? "" : ", stopped (--keep-going goes on)");
-            first = first != 0 ? first : code;
+            first = first == 0 || code == err_exit_code(DKV_UNKNOWN) ? code : first;
         }
         done = done || (failed && !ctl->keep_going) || !out_flush();
     }

@@ -116,6 +116,9 @@ expect 4 ctl delete swap --if-id 1
 expect_out 1 ctl delete swap --if-id "$(id_of swap)"
 expect 2 ctl delete k n --if-version 1
 expect_out 0 ctl delete nokey
+expect 0 ctl put goes 1
+expect 8 ctl delete goes "$(printf '%05000d' 0)" k
+[[ $ERR == *'stopped at key 2 of 3; 1 are deleted'* ]] || fail "a delete that was done in part said $ERR"
 expect 3 ctl delete nokey --must-exist
 
 say "mget: in the order asked, over all shards; a missing key is told and makes it 3"

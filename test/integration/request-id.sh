@@ -38,6 +38,22 @@ expect_out 5 ctl --request-id "$mine:11" incr visits
 expect 0 ctl <<<"incr visits --request-id $mine:11"$'\nincr visits\nget visits'
 [[ $OUT == $'5\n6\n6' ]] || fail "an identity of one line: $OUT"
 
+say "among commands that fail, an unknown outcome decides the exit code"
+mkfifo "$DIR/commands"
+ctl_at n1 -t 1s --keep-going <"$DIR/commands" >"$DIR/heard" 2>&1 &
+run=$!
+exec {commands}>"$DIR/commands"
+echo 'put visits 0 --if-absent' >&"$commands"
+wait_until 20 "the first failure" grep -q 'line 1 failed' "$DIR/heard"
+for name in "${NAMES[@]}"; do node_signal STOP "$name"; done
+echo 'incr other' >&"$commands"
+exec {commands}>&-
+code=0
+wait "$run" || code=$?
+for name in "${NAMES[@]}"; do node_signal CONT "$name"; done
+[[ $code == 6 ]] || fail "it left with $code: $(<"$DIR/heard")"
+cluster_wait_ready
+
 say "what is no identity"
 for bad in '' "$mine" "$mine:" "$mine:0" "$mine:x" "${mine#0}:1" "${mine}0:1" "${mine%f}g:1" ":1" \
     00000000000000000000000000000000:1; do
