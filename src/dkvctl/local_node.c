@@ -103,6 +103,12 @@ bool local_wait_down(const struct local *l, unsigned i, uint64_t ms)
 dkv_err local_lock(const char *dir, uint64_t ms, int *fd, struct buf *why)
 {
     *fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (*fd >= 0 &&
+        faccessat(*fd, "journal", F_OK, 0) == 0) { /* whose dkvd holds it for as long as it runs */
+        close(*fd);
+        buf_put_text(why, "there is no cluster: it is the data directory of one node");
+        return DKV_NOT_FOUND;
+    }
     for (uint64_t waited = 0; *fd >= 0; waited += LOCAL_POLL_MS) {
         if (flock(*fd, LOCK_EX | LOCK_NB) == 0) {
             return DKV_OK;

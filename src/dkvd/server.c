@@ -51,6 +51,7 @@ struct server {
     struct net *net;
     struct disk *disk;  /* data-dir/journal */
     struct disk *files; /* data-dir/snapshots */
+    struct lockfile directory;
     struct lockfile lock;
     struct node *node;
     struct router *router;
@@ -399,7 +400,8 @@ static int server_lock(struct server *s)
         return EXIT_ERROR;
     }
     buf_printf(&path, "%s/LOCK", s->options->settings.data_dir);
-    dkv_err err = lockfile_take(&s->lock, buf_text(&path));
+    dkv_err err = lockfile_take_directory(&s->directory, s->options->settings.data_dir);
+    err = err == DKV_OK ? lockfile_take(&s->lock, buf_text(&path)) : err;
     buf_fini(&path);
     if (err == DKV_LOCKED) {
         log_error("event=start_failed reason=\"another dkvd uses the data directory %s\"",
@@ -561,6 +563,7 @@ static void server_fini(struct server *s)
         net_disk_close(s->files);
     }
     net_free(s->net);
+    lockfile_drop(&s->directory); /* first: who waits for the end looks at the file */
     lockfile_drop(&s->lock);
 }
 
@@ -614,7 +617,8 @@ static void server_warn(const struct options *o)
 
 int server_run(int argc, char **argv, struct options *options)
 {
-    struct server s = {.options = options, .argc = argc, .argv = argv, .lock = {.fd = -1}};
+    struct server s = {
+        .options = options, .argc = argc, .argv = argv, .directory = {.fd = -1}, .lock = {.fd = -1}};
     log_set_level(options->log_level);
     log_set_form(options->log_form);
     server_warn(options);

@@ -1,4 +1,4 @@
-/* lockfile.c - a POSIX record lock, and /proc to check who signed the file. */
+/* lockfile.c - a POSIX record lock, /proc to check who signed the file, and flock() for a directory. */
 #include "net/lockfile.h"
 
 #include "base/ensure.h"
@@ -9,7 +9,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -87,11 +90,32 @@ dkv_err lockfile_take(struct lockfile *l, const char *path)
     return err;
 }
 
+/* Where a directory cannot be locked, its file is all there is. */
+static dkv_err lockfile_lock_directory(struct lockfile *l, const char *path, int how)
+{
+    *l = (struct lockfile){.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    if (l->fd >= 0 && flock(l->fd, how | LOCK_NB) < 0 && errno == EWOULDBLOCK) {
+        lockfile_drop(l);
+        return DKV_LOCKED;
+    }
+    return DKV_OK;
+}
+
+dkv_err lockfile_take_directory(struct lockfile *l, const char *path)
+{
+    return lockfile_lock_directory(l, path, LOCK_EX);
+}
+
 dkv_err lockfile_share(struct lockfile *l, const char *path)
 {
     *l = (struct lockfile){.fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)};
+    if (l->fd < 0 && errno == ENOENT) {
+        char copy[PATH_MAX];
+        snprintf(copy, sizeof copy, "%s", path);
+        return lockfile_lock_directory(l, dirname(copy), LOCK_SH);
+    }
     if (l->fd < 0) {
-        return errno == ENOENT ? DKV_OK : lockfile_error(path, errno);
+        return lockfile_error(path, errno);
     }
     dkv_err err = lockfile_lock(l->fd, F_RDLCK, path);
     if (err != DKV_OK) {

@@ -17,8 +17,12 @@ struct lockfile {
  * ticks since boot, field 22 of /proc/PID/stat). DKV_LOCKED: another process has it. */
 dkv_err lockfile_take(struct lockfile *l, const char *path) MUST_CHECK;
 
+/* The directory of such a file, to be taken before it: people remove what looks like a stale lock.
+ * DKV_LOCKED: another process has it, or shares it. */
+dkv_err lockfile_take_directory(struct lockfile *l, const char *path) MUST_CHECK;
+
 /* For readers: nobody can take it until it is dropped, others may share it, and the file is not changed. One
- * that is missing is not made: nothing is held then. DKV_LOCKED: a process has taken it. */
+ * that is missing is not made: its directory is shared then. DKV_LOCKED: a process has taken it. */
 dkv_err lockfile_share(struct lockfile *l, const char *path) MUST_CHECK;
 void lockfile_drop(struct lockfile *l); /* safe on one that is not held */
 

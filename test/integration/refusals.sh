@@ -36,6 +36,12 @@ DKVD_SHARDS=none refused 2 --name n1 --data-dir "$DIR/x"
 say "a second dkvd on the same data directory: 3"
 refused 3 "${ours[@]}" --data-dir "$DIR/n1" --client "$free_client" --peer "$free_peer"
 
+say "also when its lock was taken for a stale one"
+rm "$DIR/n1/LOCK"
+refused 3 "${ours[@]}" --data-dir "$DIR/n1" --client "$free_client" --peer "$free_peer"
+expect 1 "$BIN/dkvctl" log dump "$DIR/n1"
+[[ $ERR == *'a dkvd uses'* ]] || fail "log dump said $ERR"
+
 say "an address in use: 5"
 refused 5 "${ours[@]}" --data-dir "$DIR/y" --client "$(client_of n1)" --peer "$free_peer"
 refused 5 "${ours[@]}" --data-dir "$DIR/z" --client "$free_client" --peer "$(peer_of n1)"
