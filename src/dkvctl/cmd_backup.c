@@ -17,6 +17,7 @@
 #include "dkvctl/pages.h"
 #include "dkvctl/progress.h"
 #include "dkvctl/session.h"
+#include "proto/shard_view.h"
 #include "topo/map.h"
 
 #include <inttypes.h>
@@ -185,6 +186,24 @@ static int backup_all(struct backup *b)
     return code == 0 ? backup_finish(b) : code;
 }
 
+/* Where replicas differ and nobody knows which is right, the one that was read may be the wrong one. */
+static void backup_warn(struct ctl *ctl)
+{
+    struct status_view s = {0};
+    struct reply rep;
+    struct shard_view v;
+    session_renew(ctl);
+    bool knows = session_status(ctl, &s, &rep) == DKV_OK;
+    for (uint32_t i = 0; knows && i < s.count; i++) {
+        if (status_view_at(&s, i, &v) && v.undecided) {
+            out_error("backup: the replicas of shard %" PRIu64
+                      " differ: values may be wrong; keep an older backup, too",
+                      v.id);
+        }
+    }
+    status_view_fini(&s);
+}
+
 static void backup_tell(const struct backup *b)
 {
     const struct archive_info *info = archive_written(b->archive);
@@ -227,6 +246,7 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     b.begun_us = session_now_us();
     code = backup_all(&b);
     if (code == 0) {
+        backup_warn(ctl);
         backup_tell(&b);
     } else if (b.file.out != NULL && !b.file.reader_left) {
         out_error("backup: there is none; %s",

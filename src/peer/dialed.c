@@ -11,6 +11,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 
+#define LINK_TWIN_RETURNS 4u
+
 static const unsigned dialed_next[DIALED_STATES] = {
     [DIALED_IDLE] = BIT(DIALED_DIALING),
     [DIALED_DIALING] = BIT(DIALED_GREETING) | BIT(DIALED_IDLE),
@@ -112,9 +114,23 @@ static void dialed_tell_death(struct dialed *d)
     }
 }
 
+/* Two processes that greet in turn are both alive. A late greeting of a dead one looks so too, but not for
+ * long. */
+static void dialed_note_change(struct dialed *d, uint64_t boot)
+{
+    d->returns = boot == d->former_boot ? d->returns + 1 : 0;
+    d->former_boot = d->identity.boot;
+    if (d->returns == LINK_TWIN_RETURNS) {
+        log_error("event=node_runs_twice node=%s reason=\"two processes greet as this node: stop the one "
+                  "that was started from a copy of its data directory\"",
+                  d->name);
+    }
+}
+
 void dialed_meet(struct dialed *d, const struct peer_identity *who)
 {
     if (d->has_identity && d->identity.boot != who->boot) {
+        dialed_note_change(d, who->boot);
         dialed_tell_death(d);
     }
     d->has_identity = true;

@@ -50,9 +50,11 @@ struct dialed {
     struct accepted *heard; /* the welcomed connection of this peer; NULL: none */
     bool has_identity;
     struct peer_identity identity;
-    bool dead;           /* the owner was told that this process of it is */
-    unsigned hurries;    /* dials that need not wait for LINK_RETRY_MS, */
-    uint64_t renewed_ms; /* and when they were granted */
+    uint64_t former_boot; /* of the process before that one, */
+    unsigned returns;     /* and how often in a row the two took turns */
+    bool dead;            /* the owner was told that this process of it is */
+    unsigned hurries;     /* dials that need not wait for LINK_RETRY_MS, */
+    uint64_t renewed_ms;  /* and when they were granted */
 };
 
 /* Something that happened often enough to be counted, and logged once per REPORT_EVERY_MS. */

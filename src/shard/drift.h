@@ -28,9 +28,10 @@
  * and VERDICT: both are applied again, or the next check finds it; the leader changes: the next one counts,
  * because every replica knows the last HASH; the process ends while it rebuilds: it starts in quarantine and
  * asks anew; the snapshot is behind what is wanted: the leader's node takes one, and if nothing was written
- * since, writes a HASH entry first; a snapshot taken by a drifted replica before it was found, and installed
- * by others, can make the drifted ones a majority: checks have to be more frequent than snapshots to others.
- * While it is rebuilt a state is in memory twice, and the log behind it is not cut.
+ * since, writes a HASH entry first; a snapshot taken by a drifted replica before it was found, or while no
+ * majority can tell which one it is, and installed by others, can make the drifted ones a majority: checks
+ * have to be more frequent than snapshots to others. While it is rebuilt a state is in memory twice, and the
+ * log behind it is not cut.
  *
  * Invariants:
  *   1. no view of a state is out when a replica takes another state over;

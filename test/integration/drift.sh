@@ -107,3 +107,15 @@ wait_until 60 "$node to be repaired" has_more "$node" drift_repaired "$repaired"
 wait_until 20 "all replicas to be equal again" all_equal
 wait_until 20 "$node to serve it" serves_itself "$node" fragile
 expect_out "written again" ctl_at "$node" get fragile
+
+say "two replicas that differ cannot tell which is right: a backup warns"
+expect 0 ctl backup --rate 0 "$DIR/backup"
+[[ $ERR != *differ* ]] || fail "a backup of equal replicas said $ERR"
+node_kill "$node"
+cluster_wait_ready
+leader=$(leader_of fragile)
+node_signal USR2 "$leader"
+is_undecided() { [[ $(shard_row) == *'"undecided":true'* ]]; }
+wait_until 30 "the shard to be undecided" is_undecided
+expect 0 ctl backup --rate 0 "$DIR/backup"
+[[ $ERR == *"the replicas of shard $SHARD differ"* ]] || fail "the backup said $ERR"

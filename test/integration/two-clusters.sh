@@ -44,3 +44,12 @@ wait_until 20 "n3 to serve" serves_itself n3 "${KEY_OF[1]}"
 for shard in "${!KEY_OF[@]}"; do
     expect_out "still ours" ctl_at n3 get "${KEY_OF[$shard]}"
 done
+
+say "a copy of a node that is started beside it is named"
+! grep -q event=node_runs_twice "$DIR"/n*.log || fail "restarts were taken for that"
+node_stop n3
+cp -a "$DIR/n3" "$DIR/twin"
+node_start n3
+"$BIN/dkvd" --name n3 --data-dir "$DIR/twin" --client "$(client_of n4)" --peer "$(peer_of n4)" 2>"$DIR/twin.said" &
+OTHERS+=("$!")
+wait_until 20 "n1 to say so" grep -q 'event=node_runs_twice node=n3' "$DIR/n1.log"
