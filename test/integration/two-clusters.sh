@@ -50,6 +50,7 @@ say "a copy of a node that is started beside it is named"
 node_stop n3
 cp -a "$DIR/n3" "$DIR/twin"
 node_start n3
-"$BIN/dkvd" --name n3 --data-dir "$DIR/twin" --client "$(client_of n4)" --peer "$(peer_of n4)" 2>"$DIR/twin.said" &
+"$BIN/dkvd" --name n3 --data-dir "$DIR/twin" --client "$(client_of n4)" --peer "$(peer_of n4)" \
+    --initial-cluster "$INITIAL" --shards "$SHARDS" --replicas "$REPLICAS" --cluster-token "$TOKEN" 2>"$DIR/twin.said" &
 OTHERS+=("$!")
 wait_until 20 "n1 to say so" grep -q 'event=node_runs_twice node=n3' "$DIR/n1.log"
