@@ -98,7 +98,7 @@ static void client_finish(struct client_core *core, struct client_call *call)
 /* Finish without an answer. */
 static void client_fail(struct client_core *core, struct client_call *call, dkv_err err, const char *why)
 {
-    snprintf(core->detail, sizeof core->detail, "%s", why);
+    snprintf(core->detail, sizeof core->detail, "%.*s", (int)sizeof core->detail - 1, why);
     call->reply = (struct reply){.err = err, .detail = slice_str(core->detail)};
     client_finish(core, call);
 }
@@ -285,7 +285,7 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
     if (rep->err == DKV_UNKNOWN && call->counts) {
         client_doubt(core, call);
     }
-    const char *what = rep->err == DKV_OK ? "some of the keys were not taken" : err_text(rep->err);
+    const char *what = err_text(reply_outcome(call->request.op, rep));
     client_note(core, conn, slice_or(rep->detail, what), true);
     client_wait_again(core, call, conn->heard_ms);
     client_turn_away(core, conn, conn->heard_ms);
@@ -404,12 +404,17 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
     if (call->flying) {
         client_note_silence(core, call, now_ms);
     }
-    if (call->sent && op_is_change(call->request.op)) {
+    if (!call->sent || !op_is_change(call->request.op)) {
+        client_fail(core, call, DKV_UNAVAILABLE,
+                    core->last[0] != '\0' ? core->last : "no endpoint answered in time");
+    } else if (!call->flying && core->last_is_answer) {
+        char text[2 * CLIENT_WHY_BYTES];
+        snprintf(text, sizeof text, "an earlier copy may have happened or may yet happen; then %s",
+                 core->last);
+        client_fail(core, call, DKV_UNKNOWN, text);
+    } else {
         client_lose(core, call, "no answer in time");
-        return;
     }
-    client_fail(core, call, DKV_UNAVAILABLE,
-                core->last[0] != '\0' ? core->last : "no endpoint answered in time");
 }
 
 /* How long it may be silent. From the third node on that its oldest call is sent to, twice as long at each:

@@ -113,18 +113,24 @@ bool write_is_settled(dkv_err err)
     return err == DKV_OK || err == DKV_NOT_FOUND || err == DKV_CONDITION || err == DKV_NOT_A_NUMBER;
 }
 
-bool reply_is_settled(enum op op, const struct reply *reply)
+dkv_err reply_outcome(enum op op, const struct reply *reply)
 {
     if (op != OP_MPUT || reply->err != DKV_OK) {
-        return reply->repeated || write_is_settled(reply->err);
+        return reply->err;
     }
     struct txn_results results;
-    bool settled = txn_results_init(&results, reply->value) == DKV_OK;
-    for (uint32_t i = 0; settled && i < results.n; i++) {
+    dkv_err err = txn_results_init(&results, reply->value);
+    for (uint32_t i = 0; err == DKV_OK && i < results.n; i++) {
         struct txn_result result;
-        settled = txn_next_result(&results, &result) == DKV_OK && write_is_settled(result.err);
+        err = txn_next_result(&results, &result);
+        err = err == DKV_OK && !write_is_settled(result.err) ? result.err : err;
     }
-    return settled;
+    return err;
+}
+
+bool reply_is_settled(enum op op, const struct reply *reply)
+{
+    return write_is_settled(reply_outcome(op, reply)) || (reply->repeated && reply->err != DKV_OK);
 }
 
 bool op_is_change(enum op op)

@@ -181,8 +181,10 @@ bool write_id_is_set(const struct write_id *id);
  * shard's log gave it. Any other one leaves a copy that was sent before as it was. */
 bool write_is_settled(dkv_err err);
 
-/* The same of a whole reply. What the shard remembered is settled, whatever it says; an mput only when every
- * key is. */
+/* A reply's error; of an mput that was answered, that of the first key which is not settled, if any. */
+dkv_err reply_outcome(enum op op, const struct reply *reply);
+
+/* Its outcome is settled, or it is a refusal that the shard remembered. */
 bool reply_is_settled(enum op op, const struct reply *reply);
 
 /* True for those and for what else may not be done twice: one that was sent and not answered may have

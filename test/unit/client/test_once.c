@@ -318,6 +318,7 @@ START_TEST(no_key_of_an_mput_in_doubt_is_said_not_to_be_applied)
     }
     ck_assert_uint_eq(p.fired, 1);
     ck_assert_int_eq(p.err, heals ? DKV_OK : DKV_UNKNOWN);
+    ck_assert_msg(heals || strstr(r.core.detail, "5001: unavailable") != NULL, "%s", r.core.detail);
     rig_fini(&r);
 }
 END_TEST
