@@ -83,6 +83,7 @@ static uint32_t ask_whom(const struct router *r, struct watch_part *part)
     return router_replica_from(r, part->shard, r->asked[part->shard] + part->attempts++);
 }
 
+/* The first question of a short poll is answered within it, or its cursor would never move on. */
 static bool ask_send(struct watch_ask *ask, struct watch_part *part)
 {
     struct router_call *call = part->watch->call;
@@ -91,10 +92,12 @@ static bool ask_send(struct watch_ask *ask, struct watch_part *part)
     q.token = buf_slice(&ask->token);
     q.limit = ask->limit;
     q.limit_bytes = ask->limit_bytes;
+    bool first = part->placed && part->attempts == 0;
     ask->forward = (struct forward){
         .node = ask_whom(ask->router, part),
         .request = q,
         .deadline_ms = router_now(ask->router) + ASK_MS, /* it outlives its watch */
+        .sooner_ms = first ? part->watch->answer_ms : 0,
         .cb = ask_on_reply,
     };
     ask->attempts = part->attempts;

@@ -21,6 +21,7 @@ struct forward {
     uint32_t node;          /* in: to whom */
     struct request request; /* in: alive until forward_send returned */
     uint64_t deadline_ms;   /* in */
+    uint64_t sooner_ms; /* in: the other node is to answer by then already, but is waited for; 0: no such */
     uint32_t led;  /* in: a shard; when another node comes to lead it, no long answer is awaited; 0: none */
     forward_cb cb; /* in */
 };
