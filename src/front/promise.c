@@ -95,7 +95,7 @@ void promise_add(struct router_call *call, const struct router_call *part, const
 bool promise_is_too_old(struct router_call *call)
 {
     struct promise *p = &call->promise;
-    uint64_t max = call->request.max_stale_ms;
+    uint64_t max = call->request.consistency == READ_STALE ? call->request.max_stale_ms : 0;
     promise_age(p, node_clock(router_node(call->router)));
     return p->made && max > 0 && (!p->has_bound || p->stale_ms > max);
 }

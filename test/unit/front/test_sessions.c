@@ -353,6 +353,18 @@ START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
 }
 END_TEST
 
+START_TEST(a_bound_of_age_means_nothing_to_a_scan_that_is_not_stale)
+{
+    struct world *w = running(3, 2);
+    struct asked a;
+    struct request q = page(_i == 0 ? READ_LINEARIZABLE : READ_SESSION);
+    q.max_stale_ms = 1;
+    ask(w, 1, &q, &a);
+    ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(what_the_first_shard_answered_is_not_young_any_more_when_the_last_one_has)
 {
     struct someone r = {.w = running(3, 2)};
@@ -715,6 +727,7 @@ Suite *sessions_suite(void)
     tcase_add_test(t, a_scan_in_a_session_misses_nothing_that_was_seen);
     tcase_add_test(t, a_page_of_all_shards_is_as_old_as_its_oldest_part);
     tcase_add_test(t, a_page_grows_older_while_its_last_shard_is_waited_for);
+    tcase_add_loop_test(t, a_bound_of_age_means_nothing_to_a_scan_that_is_not_stale, 0, 2);
     tcase_add_test(t, what_the_first_shard_answered_is_not_young_any_more_when_the_last_one_has);
     tcase_add_test(t, several_keys_at_once_are_read_in_the_session_too);
     tcase_add_test(t, every_reply_says_what_it_was);
