@@ -168,10 +168,23 @@ static void http_identify(struct http_call *c, struct slice key)
     buf_fini(&all);
 }
 
+/* What a write would pass over, and do something else than was meant. An empty object says nothing. */
+static bool http_has_no_more(struct http_call *c)
+{
+    struct slice range;
+    enum op op = c->call.request.op;
+    struct slice body = c->web->body;
+    if (http_head_get(&c->web->head, "Content-Range", &range)) {
+        return http_refuse(c, "\"header\",\"Content-Range\"", "A value is written as a whole", "value_error");
+    }
+    return (op != OP_INCR && op != OP_DELETE) || body.len == 0 || slice_eq(body, slice_str("{}")) ||
+           http_refuse(c, "\"body\"", "There should be none: parameters stand in the query", "value_error");
+}
+
 bool http_terms_write(struct http_call *c)
 {
     struct slice key;
-    if (!http_terms_common(c) || !http_take_match(c) || !http_take_condition(c) ||
+    if (!http_terms_common(c) || !http_has_no_more(c) || !http_take_match(c) || !http_take_condition(c) ||
         !http_take_ms(c, PARAM_TTL, TTL_MS_MAX, &c->call.request.ttl_ms)) {
         return false;
     }
