@@ -103,8 +103,9 @@ bool local_wait_down(const struct local *l, unsigned i, uint64_t ms)
 dkv_err local_lock(const char *dir, uint64_t ms, int *fd, struct buf *why)
 {
     *fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (*fd >= 0 &&
-        faccessat(*fd, "journal", F_OK, 0) == 0) { /* whose dkvd holds it for as long as it runs */
+    bool is_node = *fd >= 0 && faccessat(*fd, "snapshots/map", F_OK, 0) == 0 &&
+                   faccessat(*fd, "cluster.conf", F_OK, 0) != 0;
+    if (is_node) { /* whose dkvd holds it for as long as it runs */
         close(*fd);
         buf_put_text(why, "there is no cluster: it is the data directory of one node");
         return DKV_NOT_FOUND;

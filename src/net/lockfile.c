@@ -16,7 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOCKFILE_STAT_FIELD 22 /* start time, of /proc/PID/stat */
+#define LOCKFILE_STAT_FIELD 22   /* start time, of /proc/PID/stat */
+#define LOCKFILE_WAIT_MS    250u /* a killed process lets go of the directory some ms after the file */
 
 static dkv_err lockfile_error(const char *path, int number)
 {
@@ -94,9 +95,12 @@ dkv_err lockfile_take(struct lockfile *l, const char *path)
 static dkv_err lockfile_lock_directory(struct lockfile *l, const char *path, int how)
 {
     *l = (struct lockfile){.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    if (l->fd >= 0 && flock(l->fd, how | LOCK_NB) < 0 && errno == EWOULDBLOCK) {
-        lockfile_drop(l);
-        return DKV_LOCKED;
+    for (unsigned ms = 0; l->fd >= 0 && flock(l->fd, how | LOCK_NB) < 0 && errno == EWOULDBLOCK; ms++) {
+        if (ms == LOCKFILE_WAIT_MS) {
+            lockfile_drop(l);
+            return DKV_LOCKED;
+        }
+        usleep(1000);
     }
     return DKV_OK;
 }

@@ -119,6 +119,7 @@ for wrong in "$here/n1" "$here/n1/data"; do
     ! process_is_gone "$node" || fail "down in $wrong has ended the node"
     [[ $ERR == *'there is no cluster'* ]] || fail "down in $wrong said: $ERR"
 done
+mkdir "$here/journal" # that makes no node of it
 expect 0 cluster down
 rm -rf "$here"
 
