@@ -18,6 +18,12 @@ static dkv_err args_store_switch(const struct arg *row, struct slice value)
     return DKV_OK;
 }
 
+static dkv_err args_store_number(const struct arg *row, struct slice value)
+{
+    dkv_err err = text_parse_u64(value, row->number);
+    return err == DKV_OK && row->no_max && *row->number == UINT64_MAX ? DKV_CONFIG : err;
+}
+
 static dkv_err args_store(const struct arg *row, const char *text)
 {
     struct slice value = slice_str(text);
@@ -28,7 +34,7 @@ static dkv_err args_store(const struct arg *row, const char *text)
         *row->text = text;
         return DKV_OK;
     case ARG_U64:
-        return text_parse_u64(value, row->number);
+        return args_store_number(row, value);
     case ARG_DURATION:
         return text_parse_duration(value, row->number);
     case ARG_SIZE:

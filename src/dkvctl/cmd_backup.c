@@ -246,8 +246,8 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     b.begun_us = session_now_us();
     code = backup_all(&b);
     if (code == 0) {
-        backup_warn(ctl);
         backup_tell(&b);
+        backup_warn(ctl);
     } else if (b.file.out != NULL && !b.file.reader_left) {
         out_error("backup: there is none; %s",
                   outfile_is_untouched(&b.file) ? "the file is as it was" : "what was written is not whole");

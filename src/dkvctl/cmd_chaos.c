@@ -19,6 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#define CHAOS_KEYS_MAX    10000u /* each is read at the end */
 #define CHAOS_DIR         "./dkv-chaos"
 #define CHAOS_SECONDS_MIN 5u
 #define CHAOS_SECONDS_MAX 3600u /* the whole history is judged in memory */
@@ -140,6 +141,7 @@ static int chaos_begin(struct chaos *c, uint32_t kinds)
     err = err == DKV_OK && !chaos_note_flags(c, kinds) ? DKV_IO : err;
     if (err != DKV_OK) {
         out_error("chaos: %s%s%s", err_text(err), why.len > 0 ? ": " : "", buf_text(&why));
+        (void)rmdir(c->dir); /* if it is empty, it would only be in the way of the next run of this seed */
     }
     buf_fini(&why);
     int code = err == DKV_OK ? chaos_run(c) : err_exit_code(err);
@@ -176,8 +178,8 @@ static int chaos_check(const struct chaos *c, uint32_t *kinds)
     if (c->seconds < CHAOS_SECONDS_MIN || c->seconds > CHAOS_SECONDS_MAX) {
         return ctl_usage_error(ctl, "--seconds is %u to %u", CHAOS_SECONDS_MIN, CHAOS_SECONDS_MAX);
     }
-    if (c->clients < 1 || c->clients > LOAD_CLIENTS_MAX || c->keys < 1) {
-        return ctl_usage_error(ctl, "--clients is 1 to %u, --keys at least 1", LOAD_CLIENTS_MAX);
+    if (c->clients < 1 || c->clients > LOAD_CLIENTS_MAX || c->keys < 1 || c->keys > CHAOS_KEYS_MAX) {
+        return ctl_usage_error(ctl, "--clients is 1 to %u, --keys 1 to %u", LOAD_CLIENTS_MAX, CHAOS_KEYS_MAX);
     }
     if (c->nodes_wanted < 3 || c->nodes_wanted > CHAOS_NODES_MAX) {
         return ctl_usage_error(ctl, "--nodes is 3 to %u", CHAOS_NODES_MAX);

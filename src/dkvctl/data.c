@@ -127,13 +127,15 @@ void data_terms_rows(struct data_terms *t, struct arg *rows)
                            .kind = ARG_U64,
                            .value = "ID",
                            .help = "only if the key's last change has this id",
-                           .number = &t->if_id};
+                           .number = &t->if_id,
+                           .no_max = true};
     rows[1] = (struct arg){.name = "if-version",
                            .kind = ARG_U64,
                            .value = "N",
                            .help = "only at this version; a key deleted and made again may have it, too: "
                                    "--if-id is safe",
-                           .number = &t->if_version};
+                           .number = &t->if_version,
+                           .no_max = true};
 }
 
 int data_terms_take(struct ctl *ctl, const struct data_terms *t, struct request *req)

@@ -96,8 +96,11 @@ expect 2 chaos run --faults kill,flood
 [[ $ERR == *'the faults are kill, '* ]] || fail "$ERR"
 expect 2 chaos run --seconds 1
 expect 2 chaos run --nodes 2
+expect 2 chaos run --keys 9223372036854775808
 expect 2 chaos run --dir "$DIR" --faults partition
 expect 2 chaos run --dir "$DIR" --faults none
+expect 3 chaos run --dir "$DIR/none" --seed 4711
+[[ ! -e $DIR/out/4711 ]] || fail "a run that never began has left its directory"
 
 say "a history that was tampered with is a violation"
 for kind in put get scan event; do

@@ -113,6 +113,7 @@ say "delete with a condition"
 expect 4 ctl delete swap --if-version 9
 expect_out third ctl get swap
 expect 4 ctl delete swap --if-id 1
+expect 2 ctl delete swap --if-id 18446744073709551615
 expect_out 1 ctl delete swap --if-id "$(id_of swap)"
 expect 2 ctl delete k n --if-version 1
 expect_out 0 ctl delete nokey
