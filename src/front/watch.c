@@ -17,7 +17,6 @@
 #include "front/watch_internal.h"
 #include "proto/watched.h"
 
-#define LOOK_MS      50u  /* between looks for deadlines and shards to be tried again */
 #define ANSWER_MS    200u /* before the deadline, at most: so that the answer arrives in time */
 #define QUOTA_EVENTS 16u  /* of a shard, at least, in one answer */
 
@@ -554,7 +553,7 @@ static void watches_sweep(struct router *r)
     }
     watch_ask_sweep(r, r->stopped);
     bool none = list_empty(&ws->waiting) && list_empty(&ws->parked);
-    ws->look_ms = none ? UINT64_MAX : router_now(r) + LOOK_MS;
+    ws->look_ms = none ? UINT64_MAX : router_now(r) + WATCH_LOOK_MS;
 }
 
 void watches_turn(struct router *r)
@@ -649,8 +648,10 @@ static void watch_begin(struct router_call *call, uint32_t shard, struct token *
         watch_place_part(w, i, shard != 0 ? shard : i + 1);
     }
     list_push(&ws->waiting, &w->link);
-    ws->look_ms = deadline_earlier(ws->look_ms, router_now(call->router) + LOOK_MS);
-    watch_look(w);
+    uint64_t look_ms = router_now(call->router) + WATCH_LOOK_MS;
+    ws->look_ms = deadline_earlier(ws->look_ms, look_ms);
+    watch_go(w);
+    watch_settle(w, call->request.forwarded && w->answer_ms < look_ms); /* then it would be too late */
 }
 
 void watch_route(struct router_call *call)

@@ -77,31 +77,38 @@ static void ask_on_reply(struct forward *f, const struct reply *reply)
     watch_go_on(part);
 }
 
-/* First the replica that has not failed; then one after the other, for one that lags says "nothing", too. */
-static uint32_t ask_whom(const struct router *r, struct watch_part *part)
+/* The first question of a short poll is answered within it, or its cursor would never move on; the other node
+ * may be a look late. 0: it is no such question. */
+static uint64_t ask_sooner_ms(const struct watch_part *part, uint64_t now)
 {
-    return router_replica_from(r, part->shard, r->asked[part->shard] + part->attempts++);
+    uint64_t end = part->watch->answer_ms;
+    if (!part->placed || part->asked || end >= now + ASK_MS + WATCH_LOOK_MS) {
+        return 0;
+    }
+    return end > now + WATCH_LOOK_MS ? end - WATCH_LOOK_MS : now + 1;
 }
 
-/* The first question of a short poll is answered within it, or its cursor would never move on. */
+/* First the replica that has not failed; then one after the other, for one that lags says "nothing", too. A
+ * question that is cut short does not count. */
 static bool ask_send(struct watch_ask *ask, struct watch_part *part)
 {
+    struct router *r = ask->router;
     struct router_call *call = part->watch->call;
     struct request q = {.op = OP_WATCH, .key = call->request.key, .by_prefix = call->request.by_prefix};
     q.shard = part->shard;
     q.token = buf_slice(&ask->token);
     q.limit = ask->limit;
     q.limit_bytes = ask->limit_bytes;
-    bool first = part->placed && part->attempts == 0;
     ask->forward = (struct forward){
-        .node = ask_whom(ask->router, part),
+        .node = router_replica_from(r, part->shard, r->asked[part->shard] + part->attempts),
         .request = q,
-        .deadline_ms = router_now(ask->router) + ASK_MS, /* it outlives its watch */
-        .sooner_ms = first ? part->watch->answer_ms : 0,
+        .deadline_ms = router_now(r) + ASK_MS, /* it outlives its watch */
+        .sooner_ms = ask_sooner_ms(part, router_now(r)),
         .cb = ask_on_reply,
     };
+    part->attempts += ask->forward.sooner_ms == 0;
     ask->attempts = part->attempts;
-    return ask->forward.node != 0 && node_forward(router_node(ask->router), &ask->forward) == DKV_OK;
+    return ask->forward.node != 0 && node_forward(router_node(r), &ask->forward) == DKV_OK;
 }
 
 static struct watch_ask *ask_new(struct watch_part *part)
@@ -180,6 +187,7 @@ void watch_ask(struct watch_part *part)
             ask = NULL;
         }
     }
+    part->asked = true;
     part->ask = ask;
     part->state = ask == NULL ? PART_IDLE : PART_ASKED;
     part->err = ask == NULL ? DKV_UNAVAILABLE : part->err;

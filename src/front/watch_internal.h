@@ -8,6 +8,8 @@
 #include "proto/token.h"
 #include "shard/replica_watch.h"
 
+#define WATCH_LOOK_MS 50u /* between looks for deadlines and shards to be tried again */
+
 struct watch;
 struct watch_ask;   /* a question on its way to another node, or its answer */
 struct watch_check; /* of a place */
@@ -30,6 +32,7 @@ struct watch_part {
     bool unled;  /* when it began to wait no leader was known */
     struct token_place place;
     dkv_err err; /* why nothing was heard of it; DKV_OK: it was */
+    bool asked;  /* another node was, in this watch */
     unsigned attempts;
     uint32_t n; /* events of the answer that are from the replica here */
     size_t bytes;

@@ -361,12 +361,33 @@ START_TEST(the_cursor_of_short_polls_with_pauses_moves_on_at_a_node_without_a_re
     ck_assert_ptr_null(node_replica(w->hosts[5].node, 1));
     watcher_init(&watcher, w, "quiet", false);
     ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
+    watcher.q.timeout_ms = (uint32_t[]){20, 100, 1000}[_i];
     for (unsigned i = 0; i < 5; i++) {
         put_noise(w, 1, 40, 30000);
         pass_ms(w, 5000);
         ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
     }
     ck_assert_uint_eq(watcher.n, 0);
+    watcher_fini(&watcher);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_short_poll_does_not_leave_a_replica_that_answers_for_one_that_is_frozen)
+{
+    struct world *w = running(5, 1);
+    const struct map_replica *replicas = map_shard(w->map, 1)->replicas;
+    struct watcher watcher;
+    pass_ms(w, 3000);
+    ck_assert_uint_eq(world_leader(w, 1), replicas[0].node);
+    watcher_init(&watcher, w, "k", false);
+    ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
+    world_sleep(w, replicas[1].node, 60000);
+    watcher.q.timeout_ms = 300;
+    ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
+    do_put(w, replicas[0].node, "k", "1");
+    ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
+    ck_assert_uint_eq(watcher.n, 1);
     watcher_fini(&watcher);
     world_free(w);
 }
@@ -723,7 +744,8 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_watch_goes_on_without_a_leader_and_starts_only_with_one);
     tcase_add_test(t, a_frozen_replica_is_left_though_another_shard_is_busy);
     tcase_add_test(t, a_replica_that_lags_is_not_the_only_one_that_is_asked);
-    tcase_add_test(t, the_cursor_of_short_polls_with_pauses_moves_on_at_a_node_without_a_replica);
+    tcase_add_loop_test(t, the_cursor_of_short_polls_with_pauses_moves_on_at_a_node_without_a_replica, 0, 3);
+    tcase_add_test(t, a_short_poll_does_not_leave_a_replica_that_answers_for_one_that_is_frozen);
     tcase_add_test(t, a_node_that_stops_answers_its_watchers);
     tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
     tcase_add_test(t, a_watch_from_another_node_starts_again_when_its_read_was_refused);
