@@ -191,10 +191,15 @@ void rig_greet(struct rig *r, unsigned conn, uint64_t cluster)
     buf_fini(&out);
 }
 
-void rig_answer(struct rig *r, const struct rig_sent *to, dkv_err err)
+void rig_reply(struct rig *r, const struct rig_sent *to, const struct reply *reply)
 {
     struct buf out = {0};
-    native_put_reply(&out, to->id, &(struct reply){.err = err, .value = slice_str(err == DKV_OK ? "v" : "")});
+    native_put_reply(&out, to->id, reply);
     rig_bytes(r, to->conn, buf_slice(&out));
     buf_fini(&out);
+}
+
+void rig_answer(struct rig *r, const struct rig_sent *to, dkv_err err)
+{
+    rig_reply(r, to, &(struct reply){.err = err, .value = slice_str(err == DKV_OK ? "v" : "")});
 }

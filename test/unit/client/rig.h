@@ -64,6 +64,7 @@ void rig_close(struct rig *r, unsigned conn, const char *why);
 void rig_bytes(struct rig *r, unsigned conn, struct slice bytes);
 void rig_greet(struct rig *r, unsigned conn, uint64_t cluster); /* node n1 at 127.0.0.1:5001, ... :5005 */
 uint64_t rig_node_ms(const struct rig *r);                      /* the nodes' clock */
+void rig_reply(struct rig *r, const struct rig_sent *to, const struct reply *reply);
 void rig_answer(struct rig *r, const struct rig_sent *to, dkv_err err);
 
 #endif

@@ -4,7 +4,6 @@
 
 #include "base/mem.h"
 #include "base/reader.h"
-#include "proto/native.h"
 #include "proto/txn.h"
 
 #include <check.h>
@@ -286,14 +285,6 @@ static void probe_in_doubt(struct rig *r, struct probe *p, enum op op)
     ck_assert(rig_until_request(r));
 }
 
-static void rig_reply(struct rig *r, const struct reply *reply)
-{
-    struct buf out = {0};
-    native_put_reply(&out, r->last.id, reply);
-    rig_bytes(r, r->last.conn, buf_slice(&out));
-    buf_fini(&out);
-}
-
 /* An mput of two keys, of which the first is done. */
 static void rig_reply_to_mput(struct rig *r, dkv_err second)
 {
@@ -301,7 +292,7 @@ static void rig_reply_to_mput(struct rig *r, dkv_err second)
     txn_put_results(&body, true, 2);
     txn_put_result(&body, &(struct txn_result){.err = DKV_OK});
     txn_put_result(&body, &(struct txn_result){.err = second});
-    rig_reply(r, &(struct reply){.value = buf_slice(&body)});
+    rig_reply(r, &r->last, &(struct reply){.value = buf_slice(&body)});
     buf_fini(&body);
 }
 
@@ -328,10 +319,10 @@ START_TEST(a_refusal_that_the_shard_remembers_ends_the_doubt)
     struct rig r;
     struct probe p;
     probe_in_doubt(&r, &p, OP_TXN);
-    rig_reply(&r, &(struct reply){.err = DKV_TOO_LARGE});
+    rig_reply(&r, &r.last, &(struct reply){.err = DKV_TOO_LARGE});
     ck_assert_uint_eq(p.fired, 0);
     ck_assert(rig_until_request(&r));
-    rig_reply(&r, &(struct reply){.err = DKV_TOO_LARGE, .repeated = true});
+    rig_reply(&r, &r.last, &(struct reply){.err = DKV_TOO_LARGE, .repeated = true});
     ck_assert_int_eq(p.err, DKV_TOO_LARGE);
     rig_fini(&r);
 }
