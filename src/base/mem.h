@@ -10,6 +10,9 @@
 #include "base/slice.h"
 
 #include <stddef.h>
+#include <stdint.h>
+
+#define CACHE_LINE_BYTES 64u
 
 /* len bytes, undefined content; len 0 gives a valid pointer. NULL: no memory. */
 void *mem_alloc(size_t len) MUST_CHECK;
@@ -24,6 +27,15 @@ void *mem_realloc(void *p, size_t len) MUST_CHECK;
 char *mem_text(struct slice s) MUST_CHECK;
 
 void mem_free(void *p); /* NULL is fine */
+
+/* Begin to fetch len bytes into the cache, all at once, where reading them would wait for one line after the
+ * other. They need not all be there. */
+static inline void mem_prefetch(const void *p, size_t len)
+{
+    for (size_t at = 0; at < len; at += CACHE_LINE_BYTES) {
+        __builtin_prefetch((const void *)((uintptr_t)p + at));
+    }
+}
 
 /* For a process that holds much data and frees some of it all the time: from now on memory is given back to
  * the kernel rarely, because one such moment took 30 ms after a million deletes (doc/notes/store.md), and

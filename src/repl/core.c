@@ -1,5 +1,6 @@
 /* core.c - the core's calls but starting, messages and changes. */
 #include "base/deadline.h"
+#include "base/mem.h"
 #include "repl/core_internal.h"
 
 #define TIMER_GAP_MS 5u /* between two timeouts of a follower or candidate */
@@ -14,6 +15,14 @@ static bool core_rests(const struct core *c)
         rests = id == c->config.self || (core_match(c, id, &match) && match == core_last(c));
     }
     return rests;
+}
+
+/* From now to a leader's next heartbeat. At rest that is up to twice as long, and ends at a multiple of the
+ * heartbeat: the groups of a node then all speak in the same turn, with one write to each peer. */
+static uint64_t core_pause(const struct core *c)
+{
+    uint64_t heartbeat = c->config.heartbeat_ms;
+    return core_rests(c) ? 2 * heartbeat - c->now % heartbeat : heartbeat;
 }
 
 /* Checklist 18: the library's deadline can stay in the past for ever (B10), and a leader whose timer fires
@@ -74,7 +83,7 @@ void core_tick(struct core *c, uint64_t now_ms)
     struct raft_event event = {.type = RAFT_TIMEOUT};
     core_step(c, &event, NULL, NULL);
     core_settle(c);
-    c->pause_ms = (core_rests(c) ? 2 : 1) * c->config.heartbeat_ms; /* most shards of a node are at rest */
+    c->pause_ms = core_pause(c);
 }
 
 void core_stored(struct core *c, uint64_t now_ms, uint64_t index)
@@ -139,6 +148,11 @@ void core_status(const struct core *c, struct core_status *out)
         out->leader = raft->follower_state.current_leader.id;
         break;
     }
+}
+
+void core_prefetch(const struct core *c)
+{
+    mem_prefetch(c, offsetof(struct core, offered));
 }
 
 uint64_t core_commit(const struct core *c)

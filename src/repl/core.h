@@ -101,6 +101,9 @@ struct core_saved {
 struct core *core_new(const struct core_config *config, const struct core_saved *saved, uint64_t now_ms);
 void core_free(struct core *c); /* NULL is fine */
 
+/* Begin to fetch into the cache what an event reads. */
+void core_prefetch(const struct core *c);
+
 /* A decoded message for this replica. What cannot come from a correct replica is dropped and counted. */
 void core_receive(struct core *c, uint64_t now_ms, const struct message *m);
 

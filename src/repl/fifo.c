@@ -57,8 +57,8 @@ void *fifo_back(const struct fifo *f)
 void fifo_pop_front(struct fifo *f)
 {
     ensure(f->n > 0);
-    f->head = (f->head + 1) & (f->cap - 1);
     f->n--;
+    f->head = f->n == 0 ? 0 : (f->head + 1) & (f->cap - 1); /* the first slot is the one in the cache */
 }
 
 void fifo_pop_back(struct fifo *f)

@@ -4,6 +4,7 @@
  * group_next() then hands it out in the order that safety asks for: vote, entries or snapshot, messages,
  * commands to apply. */
 #include "base/limits.h"
+#include "base/mem.h"
 #include "repl/group_internal.h"
 
 /* ---- effects ------------------------------------------------------------------------------------------ */
@@ -204,6 +205,11 @@ void group_saved_in(struct group *g, uint64_t batch)
 
 static void group_clock(struct group *g, uint64_t now_ms)
 {
+    /* A group at rest is in no cache any more. */
+    if (now_ms >= g->now + g->heartbeat_ms) {
+        mem_prefetch(g, offsetof(struct group, peers[2])); /* of three replicas */
+        core_prefetch(g->core);
+    }
     g->now = now_ms > g->now ? now_ms : g->now;
 }
 

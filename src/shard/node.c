@@ -68,6 +68,7 @@ static void node_on_raft(struct node *n, uint32_t from, struct slice body)
         return;
     }
     struct seat *seat = node_seat(n, group);
+    replica_prefetch(seat == NULL ? NULL : seat->replica);
     if (seat == NULL || seat->replica == NULL || !node_hosts(n, from, group, sender) ||
         receiver != replica_self(seat->replica)) {
         log_debug("event=message_dropped group=%u from=%llu", group, (unsigned long long)sender);
@@ -289,6 +290,9 @@ static void node_turn_replicas(struct node *n, uint64_t now_ms)
     struct link *next;
     for (struct link *item = n->awake.next; item != &n->awake; item = next) {
         struct seat *seat = CONTAINER(item, struct seat, awake);
+        if (item->next != &n->awake) {
+            replica_prefetch(CONTAINER(item->next, struct seat, awake)->replica);
+        }
         node_turn_replica(n, seat, now_ms);
         next = item->next; /* others may have been woken */
         if (replica_is_at_rest(seat->replica)) {

@@ -340,6 +340,11 @@ bool replica_is_choked(const struct replica *r)
     return r->unsaved != 0 && journal_backlog(r->config.journal) >= most;
 }
 
+void replica_prefetch(const struct replica *r)
+{
+    mem_prefetch(r, offsetof(struct replica, round));
+}
+
 void replica_receive(struct replica *r, uint64_t now_ms, const struct message *m)
 {
     group_receive(r->group, now_ms, m);

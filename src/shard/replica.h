@@ -96,6 +96,9 @@ struct replica *replica_new(const struct replica_config *config, const struct gr
  */
 void replica_free(struct replica *r);
 
+/* Begin to fetch into the cache what a heartbeat or a turn reads of it. NULL is fine. */
+void replica_prefetch(const struct replica *r);
+
 /* The callback fires once, after this has returned. A write with an identity whose not_after has passed, is
  * not known or too far ahead, is answered DKV_TOO_LATE without an entry: log_time tells the sender what to
  * count from (in a shard that was idle for long an entry that moves log time comes first). One that needs

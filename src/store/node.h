@@ -41,9 +41,7 @@ size_t node_size(const struct node *n);
  * cache line after the other. Saves a quarter of a get at a million keys (doc/notes/store.md). */
 static inline void node_prefetch(const struct node *n)
 {
-    for (size_t at = 0; at < offsetof(struct node, records); at += 64) {
-        __builtin_prefetch((const char *)n + at);
-    }
+    mem_prefetch(n, offsetof(struct node, records));
 }
 
 /* The first record not below key, or count; *found: it is that key. */

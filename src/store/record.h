@@ -4,6 +4,7 @@
 #ifndef DKV_STORE_RECORD_H
 #define DKV_STORE_RECORD_H
 
+#include "base/mem.h"
 #include "base/limits.h"
 #include "base/slice.h"
 #include "store/reclaim.h"
@@ -38,9 +39,7 @@ size_t record_size(const struct record *r);
 /* Begin to fetch the first cache lines of it, all at once: how long it is only the first of them tells. */
 static inline void record_prefetch(const struct record *r)
 {
-    for (uintptr_t line = 0; line < 6; line++) {
-        __builtin_prefetch((const void *)((uintptr_t)r + 64 * line));
-    }
+    mem_prefetch(r, (size_t)6 * CACHE_LINE_BYTES);
 }
 
 static inline struct slice record_key(const struct record *r)

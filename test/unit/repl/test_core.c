@@ -77,7 +77,7 @@ START_TEST(a_new_leader_has_an_entry_of_its_term_and_no_change_before_it_is_comm
 }
 END_TEST
 
-START_TEST(a_leader_at_rest_shows_itself_half_as_often)
+START_TEST(leaders_at_rest_show_themselves_half_as_often_and_all_at_once)
 {
     struct bench b;
     bench_start(&b, 1, 1, "1V2V3V", 0);
@@ -86,8 +86,8 @@ START_TEST(a_leader_at_rest_shows_itself_half_as_often)
     tick_after(&b, HEARTBEAT_MS);
     ck_assert_uint_eq(core_deadline(b.core), b.now + HEARTBEAT_MS); /* the third may lack something */
     answer(&b, 3, 0, b.log.last);
-    tick_after(&b, HEARTBEAT_MS);
-    ck_assert_uint_eq(core_deadline(b.core), b.now + 2 * HEARTBEAT_MS);
+    tick_after(&b, HEARTBEAT_MS + (uint64_t)_i * HEARTBEAT_MS / 4);
+    ck_assert_uint_eq(core_deadline(b.core), (b.now / HEARTBEAT_MS + 2) * HEARTBEAT_MS);
     ck_assert_int_eq(submit(&b, 1), DKV_OK);
     tick_after(&b, 2 * HEARTBEAT_MS);
     ck_assert_uint_eq(core_deadline(b.core), b.now + HEARTBEAT_MS);
@@ -548,7 +548,7 @@ END_TEST
 static TCase *guards_case(void)
 {
     TCase *t = tcase_create("guards");
-    tcase_add_test(t, a_leader_at_rest_shows_itself_half_as_often);
+    tcase_add_loop_test(t, leaders_at_rest_show_themselves_half_as_often_and_all_at_once, 0, 4);
     tcase_add_test(t, a_change_that_is_cut_is_forgotten_wherever_it_stood_in_its_message);
     tcase_add_test(t, a_second_change_that_is_cut_leaves_the_first_one_valid);
     tcase_add_test(t, a_new_leader_has_an_entry_of_its_term_and_no_change_before_it_is_committed);
