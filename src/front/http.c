@@ -100,7 +100,7 @@ static void http_on_reply(struct router_call *call, const struct reply *reply)
         return;
     }
     http_describe(c, reply);
-    if (!op_is_change(call->request.op) && reply->value.len > c->web->ops->room(c->web)) {
+    if (!c->resumes && !op_is_change(call->request.op) && reply->value.len > c->web->ops->room(c->web)) {
         http_answer_detail(c, 503, "too many long answers are on their way");
     } else if (reply->err == DKV_OK || c->all_replies) {
         c->on_reply(c, reply);

@@ -182,6 +182,12 @@ static size_t http_error_find(dkv_err err)
     return i;
 }
 
+bool http_error_may_pass(dkv_err err)
+{
+    size_t i = http_error_find(err);
+    return i == sizeof http_errors / sizeof http_errors[0] || http_errors[i].outcome != OUTCOME_NONE;
+}
+
 /* The sentence of the reply, or of the error if it has none. */
 static void http_put_reason(const struct reply *reply, struct buf *body)
 {

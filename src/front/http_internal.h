@@ -48,6 +48,7 @@ struct http_call {
 
     /* of an answer in pieces (http_watch.c) */
     struct link link; /* in http->streams */
+    bool resumes;     /* a browser has come back for it */
     bool streams;     /* it has begun */
     bool polling;     /* the router is asked */
     bool gone;        /* nobody is there any more */
@@ -106,6 +107,7 @@ void http_answer_detail(struct http_call *c, unsigned status, const char *detail
 bool http_refuse(struct http_call *c, const char *where, const char *wrong, const char *type);
 /* A reply that is an error. */
 void http_answer_error(struct http_call *c, const struct reply *reply);
+bool http_error_may_pass(dkv_err err); /* the same read may succeed later */
 
 /* A field of the answer; and those that every answer has. */
 void http_put_field(struct buf *fields, const char *name, const char *value);

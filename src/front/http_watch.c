@@ -7,9 +7,10 @@
  * alone; it also shows whether the client is still there.
  *
  * What can go wrong: (1) before the first answer an error is one of HTTP. (2) Later it is an event called
- * failed and the end, and the client comes back with its cursor. (3) Changes that no shard remembers any more
- * are an event called compacted, with a cursor that goes on behind them. (4) The client goes: the poll is
- * abandoned. */
+ * failed and the end, and the client comes back with its cursor. So is one that may pass, for a browser that
+ * has come back: after any status but 200 it would never come again. (3) Changes that no shard remembers any
+ * more are an event called compacted, with a cursor that goes on behind them. (4) The client goes: the poll
+ * is abandoned. */
 #include "front/http_internal.h"
 
 #include "proto/json_text.h"
@@ -126,7 +127,7 @@ static void http_on_events(struct http_call *c, const struct reply *reply)
     bool ok = reply->err == DKV_OK || reply->err == DKV_COMPACTED;
     struct buf out = {0};
     c->polling = false;
-    if (!c->streams && !ok) {
+    if (!c->streams && !ok && !(c->resumes && http_error_may_pass(reply->err))) {
         http_answer_error(c, reply);
         return;
     }
@@ -186,7 +187,6 @@ void http_watch_stop(struct http *h)
 void http_watch(struct http_call *c)
 {
     struct request *q = &c->call.request;
-    struct slice since = c->target.params[PARAM_SINCE];
     if (http_has(c, PARAM_KEY) && http_has(c, PARAM_PREFIX)) {
         http_refuse(c, "\"query\",\"key\"", "It takes the place of prefix", "value_error");
         return;
@@ -200,8 +200,9 @@ void http_watch(struct http_call *c)
         http_refuse(c, "\"query\",\"key\"", "Input should not be empty", "bytes_too_short");
         return;
     }
-    (void)http_head_get(&c->web->head, "Last-Event-ID",
-                        &since); /* a browser that comes back: newer than its URL */
+    struct slice since = {0};
+    c->resumes = http_head_get(&c->web->head, "Last-Event-ID", &since) && since.len > 0;
+    since = c->resumes ? since : c->target.params[PARAM_SINCE]; /* a browser's is newer than its URL */
     if (since.len > 0 && token_parse(since, &c->token) != DKV_OK) {
         http_refuse(c, "\"query\",\"since\"", "Input should be the id of an event", "value_error");
         return;

@@ -103,6 +103,12 @@ START_TEST(changes_come_as_events_and_go_on_from_the_id_of_any)
     web_ask(w, h, request, &b);
     ck_assert_str_eq(events(&b), "put {t}b, delete {t}a");
     end(&b);
+
+    snprintf(request, sizeof request, "GET /v1/watch?prefix={t}&since=%s\n" HOST "Last-Event-ID: \n\n",
+             cursor);
+    web_ask(w, h, request, &b);
+    ck_assert_str_eq(events(&b), "put {t}b, delete {t}a");
+    end(&b);
 }
 END_TEST
 
@@ -133,6 +139,38 @@ START_TEST(a_watch_has_one_status_however_short_room_is_later)
     ck_assert_uint_eq(a.status, 200);
     ck_assert_str_eq(events(&a), "put k");
     end(&a);
+}
+END_TEST
+
+/* After any other status it would give up. */
+START_TEST(a_browser_that_comes_back_at_a_bad_moment_gets_200)
+{
+    struct web_asked a;
+    char cursor[128];
+    char request[256];
+    web_ask(w, h, "GET /v1/watch?key=k\n" HOST "\n", &a);
+    web_drain(h, &a);
+    do_at_once("PUT /kv/k\n" HOST "\n1");
+    do_at_once("DELETE /kv/k\n" HOST "\n");
+    cursor_of(&a, 0, cursor);
+    end(&a);
+    snprintf(request, sizeof request, "GET /v1/watch?key=k\n" HOST "Last-Event-ID: %s\n\n", cursor);
+
+    web_room_bytes = 0;
+    web_ask(w, h, request, &a);
+    web_room_bytes = SIZE_MAX;
+    ck_assert_uint_eq(a.status, 200);
+    end(&a);
+
+    router_stop(w->hosts[1].router);
+    web_ask(w, h, request, &a);
+    ck_assert_uint_eq(a.status, 200);
+    ck_assert_str_eq(events(&a), "failed ");
+    ck_assert(!a.more);
+    web_fini(&a);
+    web_ask(w, h, "GET /v1/watch?key=k\n" HOST "\n", &a);
+    ck_assert_uint_eq(a.status, 503);
+    web_fini(&a);
 }
 END_TEST
 
@@ -221,6 +259,7 @@ Suite *http_watch_suite(void)
     tcase_add_test(t, changes_come_as_events_and_go_on_from_the_id_of_any);
     tcase_add_test(t, a_client_that_does_not_read_is_asked_for_nothing_more);
     tcase_add_test(t, a_watch_has_one_status_however_short_room_is_later);
+    tcase_add_test(t, a_browser_that_comes_back_at_a_bad_moment_gets_200);
     tcase_add_test(t, a_silent_watch_shows_that_it_lives);
     tcase_add_test(t, a_cursor_whose_changes_are_gone_is_told_so_and_goes_on);
     tcase_add_loop_test(t, a_watch_that_makes_no_sense_is_refused_before_it_begins, 0, 4);
