@@ -11,7 +11,7 @@ static bool reconcile_is_close(const struct reconcile_view *v, size_t i)
     const struct reconcile_member *m = &v->at[i];
     bool self = v->members->at[i].id == v->self;
     bool lately = v->before != 0 && m->match >= v->before;
-    return self || (m->up && (lately || m->match + RECONCILE_CLOSE >= v->commit));
+    return self || (m->up && m->match > 0 && (lately || m->match + RECONCILE_CLOSE >= v->commit));
 }
 
 /* May that voter go? Two must stay, and of those who stay a majority must be there to go on at once. */

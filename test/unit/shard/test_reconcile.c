@@ -140,6 +140,20 @@ START_TEST(who_has_what_was_committed_a_heartbeat_ago_is_close)
 }
 END_TEST
 
+START_TEST(who_has_nothing_is_not_close_to_a_short_log)
+{
+    struct members members;
+    struct map_shard shard;
+    struct reconcile_step step;
+    struct reconcile_view v = {.members = &members, .self = 1, .commit = 9, .shard = &shard, .close = 7};
+    parse_members("1v 2v 7s", &members, v.at);
+    parse_shard("1 2 7", &shard);
+    v.at[2].match = (uint64_t)_i;
+    reconcile_step(&v, &step);
+    ck_assert_int_eq(step.kind, _i == 0 ? RECONCILE_NOTHING : RECONCILE_CHANGE);
+}
+END_TEST
+
 /* The steps as a cluster would take them: whoever is in the map is up and close. */
 static unsigned steps_to(const char *from, const char *map)
 {
@@ -185,6 +199,7 @@ Suite *reconcile_suite(void)
     tcase_add_loop_test(t, the_next_step_is_one_change_towards_the_map, 0,
                         (int)(sizeof cases / sizeof cases[0]));
     tcase_add_test(t, who_has_what_was_committed_a_heartbeat_ago_is_close);
+    tcase_add_loop_test(t, who_has_nothing_is_not_close_to_a_short_log, 0, 2);
     tcase_add_test(t, whatever_the_members_were_the_steps_end_at_the_map);
     suite_add_tcase(s, t);
     return s;
