@@ -185,6 +185,9 @@ static void course_on_turn(uv_timer_t *timer)
 static void course_on_signal(uv_signal_t *handle, int number)
 {
     struct chaos *c = handle->data;
+    if (number == SIGHUP && c->interrupts > 0) {
+        return; /* when a terminal is closed, its shell sends one and the kernel another */
+    }
     c->interrupts++;
     if (c->interrupts > 1) {
         fflush(stdout);

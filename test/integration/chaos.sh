@@ -23,12 +23,14 @@ expect 0 chaos replay 7
 [[ $(faults "$OUT") == "$first" ]] || fail "other faults than $first: $OUT"
 expect 3 chaos replay 8
 
-say "ended by hand"
+say "ended by hand; a terminal that is closed meanwhile changes nothing"
 "$BIN/dkvctl" chaos run --seconds 600 --seed 9 --out "$DIR/out" >"$DIR/early" 2>&1 &
 run=$!
 OTHERS+=("$run")
 wait_until 60 "a fault" grep -q ' n[1-3] ' "$DIR/early"
 kill -INT "$run"
+wait_until 20 "it to be heard" grep -q 'ends as soon as' "$DIR/early"
+kill -HUP "$run"
 wait "$run" || fail "$(<"$DIR/early")"
 grep -q '^good: ' "$DIR/early" || fail "no verdict: $(<"$DIR/early")"
 
