@@ -84,6 +84,10 @@ static int lock_confirm(struct holder *h)
         return out_failed("lock", &rep);
     }
     lock_note_held(h);
+    if (session_now_us() >= h->held_until_us) {
+        out_error("lock: the answer took longer than the lease lasts");
+        return err_exit_code(DKV_CONDITION);
+    }
     return CTL_GO;
 }
 

@@ -75,6 +75,25 @@ old=$(<"$DIR/fence")
 ((OUT > old)) || fail "the token $OUT is not above its predecessor's, $old"
 say "a holder that was killed was succeeded after $TOOK ms"
 
+# An answer that comes late is confirmed; but a confirmation that outlasts the lease proves nothing either.
+/usr/bin/python3 - "$(client_port n1)" "$DIR/slow" <<'EOF' &
+import socket, sys, time
+door = socket.create_server(("127.0.0.1", 0))
+with open(sys.argv[2], "w") as told:
+    told.write(f"127.0.0.1:{door.getsockname()[1]}")
+client, node = door.accept()[0], socket.create_connection(("127.0.0.1", int(sys.argv[1])))
+delays = [0.4, 1.1]
+while request := client.recv(9999):
+    node.sendall(request)
+    answer = node.recv(9999)
+    time.sleep(delays.pop(0) if delays and b"late" in request else 0)
+    client.sendall(answer)
+EOF
+OTHERS+=("$!")
+wait_until 20 "a slow way to n1" test -s "$DIR/slow"
+expect 4 "$BIN/dkvctl" -e "$(<"$DIR/slow")" -t 30s lock late --ttl 1s -- touch "$DIR/ran"
+[[ ! -e $DIR/ran ]] || fail "a command ran after its lease was over"
+
 # Within another lock the command hears of the inner one.
 expect_out inner ctl lock outer -- "$BIN/dkvctl" -e "$ENDPOINTS" lock inner -- sh -c 'echo "$DKV_LOCK"'
 
