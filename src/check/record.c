@@ -98,23 +98,29 @@ static unsigned record_find_word(const struct json *v, const char *const *words,
     return i;
 }
 
-static dkv_err record_read_words(struct record *r, struct buf *why)
+dkv_err record_read_outcome(const struct json *v, enum model_outcome *out, struct buf *why)
 {
-    unsigned verb = record_find_word(r->members[RECORD_OP], record_verbs, MODEL_VERBS);
-    unsigned outcome = record_find_word(r->members[RECORD_OUTCOME], record_outcomes, MODEL_OUTCOMES);
-    if (verb == MODEL_VERBS) {
-        return record_refuse(why, "op is not put, get, delete, cas or incr");
-    }
+    unsigned outcome = record_find_word(v, record_outcomes, MODEL_OUTCOMES);
     if (outcome == MODEL_OUTCOMES) {
         return record_refuse(why, "outcome is not ok, not_found, condition, fail or unknown");
     }
-    if (!model_may_end((enum model_verb)verb, (enum model_outcome)outcome)) {
-        buf_printf(why, "a %s has no outcome %s", record_verbs[verb], record_outcomes[outcome]);
-        return DKV_MALFORMED;
+    *out = (enum model_outcome)outcome;
+    return DKV_OK;
+}
+
+static dkv_err record_read_words(struct record *r, struct buf *why)
+{
+    unsigned verb = record_find_word(r->members[RECORD_OP], record_verbs, MODEL_VERBS);
+    if (verb == MODEL_VERBS) {
+        return record_refuse(why, "op is not put, get, delete, cas or incr");
     }
     r->op.verb = (enum model_verb)verb;
-    r->op.outcome = (enum model_outcome)outcome;
-    return DKV_OK;
+    dkv_err err = record_read_outcome(r->members[RECORD_OUTCOME], &r->op.outcome, why);
+    if (err == DKV_OK && !model_may_end(r->op.verb, r->op.outcome)) {
+        buf_printf(why, "a %s has no outcome %s", record_verbs[verb], record_outcomes[r->op.outcome]);
+        return DKV_MALFORMED;
+    }
+    return err;
 }
 
 static dkv_err record_read_times(struct record *r, struct buf *why)

@@ -28,7 +28,8 @@ struct record_reader {
  */
 dkv_err record_read(struct record_reader *r, struct slice line, uint32_t number, struct buf *why) MUST_CHECK;
 
-/* The client of a line; for check/record_fact.c. */
+/* The outcome and the client of a line; for check/record_fact.c. */
+dkv_err record_read_outcome(const struct json *v, enum model_outcome *out, struct buf *why) MUST_CHECK;
 dkv_err record_read_client(struct record_reader *r, const struct json *v, uint32_t *client,
                            struct buf *why) MUST_CHECK;
 void record_reader_fini(struct record_reader *r);

@@ -186,6 +186,9 @@ static dkv_err fact_page(struct record_reader *r, const struct json *root, struc
     bool scan = fact_word_is(json_get(root, "op"), "scan");
     struct fact_page page = {.line = f->line, .call = f->call, .consistency = f->consistency};
     const struct json *items = json_get(root, "value");
+    if (!json_has_items(items)) {
+        return fact_refuse(why, "value", "a list of [key,value,id,shard]");
+    }
     dkv_err err = fact_optional_key(r, root, "from", &page.from, why);
     err = err == DKV_OK ? fact_optional_key(r, root, "next", &page.next, why) : err;
     page.prefix = scan ? f->key : FACTS_NONE;
@@ -214,14 +217,17 @@ static dkv_err fact_event(struct record_reader *r, const struct json *root, stru
 
 static dkv_err fact_watch(struct record_reader *r, const struct json *root, struct fact *f, struct buf *why)
 {
-    (void)why;
-    facts_add_watch(history_facts(r->history),
-                    &(struct fact_watch){.client = f->client,
-                                         .key = f->key,
-                                         .is_prefix = !json_is_nothing(json_get(root, "prefix")),
-                                         .from = f->seen,
-                                         .to = f->token,
-                                         .line = f->line});
+    const struct json *prefix = json_get(root, "prefix");
+    bool is_prefix = false;
+    if (!json_is_nothing(prefix) && !json_get_bool(prefix, &is_prefix)) {
+        return fact_refuse(why, "prefix", "true or false");
+    }
+    facts_add_watch(history_facts(r->history), &(struct fact_watch){.client = f->client,
+                                                                    .key = f->key,
+                                                                    .is_prefix = is_prefix,
+                                                                    .from = f->seen,
+                                                                    .to = f->token,
+                                                                    .line = f->line});
     return DKV_OK;
 }
 
@@ -231,6 +237,9 @@ static dkv_err fact_lock(struct record_reader *r, const struct json *root, struc
     f->kind = taken ? FACT_LOCK : FACT_UNLOCK;
     if (f->id == 0) {
         return fact_refuse(why, "id", "the lock's token");
+    }
+    if (taken && f->lease == 0) {
+        return fact_refuse(why, "ttl", "the length of the lease");
     }
     facts_add(history_facts(r->history), f);
     return DKV_OK;
@@ -281,24 +290,24 @@ static dkv_err fact_sum(struct record_reader *r, const struct json *root, struct
     return err;
 }
 
-static dkv_err fact_times(const struct fact_op *op, const struct json *root, struct fact *f, struct buf *why)
+static dkv_err fact_times(const struct fact_op *op, enum model_outcome outcome, const struct json *root,
+                          struct fact *f, struct buf *why)
 {
     const struct json *ret = json_get(root, "return");
     if (op->timed && !json_get_number(json_get(root, "call"), &f->call)) {
         return fact_refuse(why, "call", "a whole number");
     }
-    if (!json_is_nothing(ret) && !json_get_number(ret, &f->ret)) {
+    bool has_ended = op->timed && outcome != MODEL_UNKNOWN;
+    if ((has_ended || !json_is_nothing(ret)) && !json_get_number(ret, &f->ret)) {
         return fact_refuse(why, "return", "a whole number");
     }
     return f->ret < f->call ? fact_refuse(why, "return", "after call") : DKV_OK;
 }
 
 /* An answer that says nothing: it failed, or nobody knows. A lock that may have been given back was. */
-static bool fact_is_mute(const struct fact_op *op, const struct json *root)
+static bool fact_is_mute(const struct fact_op *op, enum model_outcome outcome)
 {
-    bool ok = fact_word_is(json_get(root, "outcome"), "ok");
-    bool unknown = fact_word_is(json_get(root, "outcome"), "unknown");
-    return op->timed && !ok && !(unknown && strcmp(op->name, "unlock") == 0);
+    return outcome != MODEL_OK && !(outcome == MODEL_UNKNOWN && strcmp(op->name, "unlock") == 0);
 }
 
 dkv_err record_fact_read(struct record_reader *r, const struct json *root, uint32_t number, struct buf *why)
@@ -309,11 +318,13 @@ dkv_err record_fact_read(struct record_reader *r, const struct json *root, uint3
     const struct fact_op *op = fact_op_of(root);
     ensure(op != NULL);
     struct fact f = record_fact_base(number);
+    enum model_outcome outcome = MODEL_OK;
     dkv_err err = record_read_client(r, json_get(root, "client"), &f.client, why);
-    err = err == DKV_OK ? fact_times(op, root, &f, why) : err;
+    err = err == DKV_OK && op->timed ? record_read_outcome(json_get(root, "outcome"), &outcome, why) : err;
+    err = err == DKV_OK ? fact_times(op, outcome, root, &f, why) : err;
     err = err == DKV_OK ? record_fact_read_members(r, root, &f, why) : err;
     err = err == DKV_OK && !op->keyless ? fact_key(r, json_get(root, "key"), "key", &f.key, why) : err;
-    return err == DKV_OK && !fact_is_mute(op, root) ? op->read(r, root, &f, why) : err;
+    return err == DKV_OK && !fact_is_mute(op, outcome) ? op->read(r, root, &f, why) : err;
 }
 
 struct fact record_fact_base(uint32_t line)

@@ -10,7 +10,8 @@
 #define REPORT_TEXT_MAX    32u
 #define REPORT_COLUMNS_MAX 60u /* of the picture; with more it is left out */
 #define REPORT_ALSO_MAX    5u
-#define REPORT_STEP_MAX    3u /* columns from one moment to the next */
+#define REPORT_ALSO_OF_MAX 500u /* operations of a window: each of the history is held against them all */
+#define REPORT_STEP_MAX    3u   /* columns from one moment to the next */
 
 static void report_put_quoted(struct slice s, struct buf *out)
 {
@@ -287,7 +288,9 @@ void report_put_window(const struct check *c, const struct window *w, struct buf
         buf_printf(out, ": these %" PRIu32 " operations cannot be ordered\n", w->n);
     }
     report_put_rows(h, w, out);
-    report_put_sources(c, key, w, out);
+    if (w->n <= REPORT_ALSO_OF_MAX) {
+        report_put_sources(c, key, w, out);
+    }
     if (!w->minimal) {
         buf_put_text(out, "  (fewer may be enough: some were too hard to decide)\n");
     }

@@ -5,14 +5,14 @@
 #include <inttypes.h>
 
 /* When the holder has to have stopped believing that he holds it: when he gave it back, or when his lease,
- * counted from his last question, was over. */
+ * counted from his last question, was over. all: what is known of that token. */
 static uint64_t lock_end(const struct rules *r, const uint32_t *all, uint32_t n, const struct fact *lock)
 {
     uint64_t end = 0;
     uint64_t dropped = UINT64_MAX;
-    for (uint32_t i = 0; i < n; i++) { /* quadratic in the locks of a history */
+    for (uint32_t i = 0; i < n; i++) {
         const struct fact *f = facts_get(r->facts, all[i]);
-        if (f->key != lock->key || f->id != lock->id || f->client != lock->client) {
+        if (f->client != lock->client) {
             continue;
         }
         uint64_t lease = f->lease > UINT64_MAX - f->call ? UINT64_MAX : f->call + f->lease;
@@ -26,17 +26,9 @@ static uint64_t lock_end(const struct rules *r, const uint32_t *all, uint32_t n,
 }
 
 /* Two holders of one lock, a with the lower token, or the same. */
-static void lock_check_pair(struct rules *r, const struct fact *a, const struct fact *b, uint64_t a_end)
+static void lock_break(struct rules *r, const struct fact *a, const struct fact *b, const char *what)
 {
-    const char *what = NULL;
-    if (a->id == b->id) {
-        what = a->client == b->client ? NULL : "have the same token"; /* or went on holding it */
-    } else if (b->ret < a->call) {
-        what = "have their tokens in the wrong order";
-    } else if (b->ret < a_end) {
-        what = "held it at the same time";
-    }
-    struct buf *out = what == NULL ? NULL : rules_break(r, "lock", a->line, b->line);
+    struct buf *out = rules_break(r, "lock", a->line, b->line);
     if (out != NULL) {
         buf_printf(out, "two holders of ");
         rules_put_key(r, a->key, out);
@@ -47,28 +39,46 @@ static void lock_check_pair(struct rules *r, const struct fact *a, const struct 
 static int rules_by_lock_and_token(const struct fact *a, const struct fact *b)
 {
     int order = rules_cmp(a->key, b->key);
-    order = order != 0 ? order : rules_cmp(a->kind, b->kind);
-    return order != 0 ? order : rules_cmp(a->id, b->id);
+    order = order != 0 ? order : rules_cmp(a->id, b->id);
+    return order != 0 ? order : rules_cmp(a->kind, b->kind);
 }
 
-/* Each holder of a lock, by token, against the one of those before him whose time lasts longest. */
+/* How many of all are about the same token as the first. */
+static uint32_t locks_of_token(const struct rules *r, const uint32_t *all, uint32_t n)
+{
+    const struct fact *first = facts_get(r->facts, all[0]);
+    uint32_t i = 1;
+    while (i < n && facts_get(r->facts, all[i])->key == first->key &&
+           facts_get(r->facts, all[i])->id == first->id) {
+        i++;
+    }
+    return i;
+}
+
+/* Each holder of a lock, by token: against the first who had the same, and against the one of those before
+ * whose time lasts longest. */
 static void locks_check_holders(struct rules *r, const uint32_t *all, uint32_t n)
 {
     const struct fact *longest = NULL;
     uint64_t end = 0;
-    for (uint32_t i = 0; i < n; i++) {
-        const struct fact *f = facts_get(r->facts, all[i]);
-        if (f->kind != FACT_LOCK) {
-            continue;
+    for (uint32_t at = 0, same = 0; at < n; at += same) {
+        const struct fact *first = facts_get(r->facts, all[at]);
+        same = locks_of_token(r, all + at, n - at);
+        longest = longest != NULL && longest->key == first->key ? longest : NULL;
+        for (uint32_t i = at; i < at + same && facts_get(r->facts, all[i])->kind == FACT_LOCK; i++) {
+            const struct fact *f = facts_get(r->facts, all[i]);
+            if (f->client != first->client) {
+                lock_break(r, first, f, "have the same token");
+            } else if (longest != NULL && f->ret < longest->call) {
+                lock_break(r, longest, f, "have their tokens in the wrong order");
+            } else if (longest != NULL && f->ret < end) {
+                lock_break(r, longest, f, "held it at the same time");
+            }
         }
-        bool first = longest == NULL || longest->key != f->key;
-        if (!first) {
-            lock_check_pair(r, longest, f, end);
-        }
-        uint64_t f_end = lock_end(r, all, n, f);
-        if (first || f_end >= end) {
-            longest = f;
-            end = f_end;
+        uint64_t own_end = lock_end(r, all + at, same, first);
+        if (first->kind == FACT_LOCK && (longest == NULL || own_end >= end)) {
+            longest = first;
+            end = own_end;
         }
     }
 }

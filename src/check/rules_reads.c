@@ -7,28 +7,36 @@
 
 /* ---- id ----------------------------------------------------------------------------------------------- */
 
-static bool rules_told(const struct fact *f)
-{
-    return f->id != 0;
-}
+/* Of the answers so far about one change of a key, the last that told each thing. */
+struct told {
+    const struct fact *value;
+    const struct fact *version;
+    const struct fact *shard;
+};
 
-/* Two answers about the same change of a key. */
-static void rules_compare_ids(struct rules *r, const struct fact *a, const struct fact *b)
+static void rules_break_id(struct rules *r, const struct fact *a, const struct fact *b, const char *what)
 {
-    const char *what = NULL;
-    if (!model_same(a->value, b->value)) {
-        what = "two values";
-    } else if (a->version != 0 && b->version != 0 && a->version != b->version) {
-        what = "two versions";
-    } else if (a->shard != 0 && b->shard != 0 && a->shard != b->shard) {
-        what = "two shards";
-    }
-    struct buf *out = what == NULL ? NULL : rules_break(r, "id", a->line, b->line);
+    struct buf *out = rules_break(r, "id", a->line, b->line);
     if (out != NULL) {
         buf_printf(out, "id %" PRIu64 " of ", a->id);
         rules_put_key(r, a->key, out);
         buf_printf(out, " has %s", what);
     }
+}
+
+/* One more answer about that change. */
+static void rules_tell(struct rules *r, struct told *t, const struct fact *f)
+{
+    if (!model_same(t->value->value, f->value)) {
+        rules_break_id(r, t->value, f, "two values");
+    } else if (t->version->version != 0 && f->version != 0 && t->version->version != f->version) {
+        rules_break_id(r, t->version, f, "two versions");
+    } else if (t->shard->shard != 0 && f->shard != 0 && t->shard->shard != f->shard) {
+        rules_break_id(r, t->shard, f, "two shards");
+    }
+    t->value = f;
+    t->version = f->version != 0 ? f : t->version;
+    t->shard = f->shard != 0 ? f : t->shard;
 }
 
 static int rules_by_id(const struct fact *a, const struct fact *b)
@@ -45,11 +53,13 @@ dkv_err rules_check_ids(struct rules *r)
         return DKV_NO_MEMORY;
     }
     rules_sort(r, all, n, rules_by_id);
-    for (uint32_t i = 1; i < n; i++) {
-        const struct fact *a = facts_get(r->facts, all[i - 1]);
-        const struct fact *b = facts_get(r->facts, all[i]);
-        if (rules_told(a) && a->key == b->key && a->id == b->id) {
-            rules_compare_ids(r, a, b);
+    struct told told = {0};
+    for (uint32_t i = 0; i < n; i++) {
+        const struct fact *f = facts_get(r->facts, all[i]);
+        if (i > 0 && f->id != 0 && rules_by_id(told.value, f) == 0) {
+            rules_tell(r, &told, f);
+        } else {
+            told = (struct told){.value = f, .version = f, .shard = f};
         }
     }
     mem_free(all);
@@ -124,13 +134,14 @@ static uint32_t rules_uncovered(const struct rules *r, uint32_t less, uint32_t m
 }
 
 /* Is the answer older than this acknowledged write of its key? One that misses the key is, unless the key may
- * have gone again. */
+ * have gone again. Of a value without its id nobody knows. */
 static bool rules_is_older(const struct rules *r, const struct fact *read, const struct fact *write)
 {
     if (read->id != 0) {
         return read->id < write->id;
     }
-    return write->value.kind != MODEL_MISSING && !rules_may_be_gone(r, read->key, write->id);
+    return read->value.kind == MODEL_MISSING && write->value.kind != MODEL_MISSING &&
+           !rules_may_be_gone(r, read->key, write->id);
 }
 
 static void rules_check_session_read(struct rules *r, const struct fact *f)

@@ -144,17 +144,21 @@ static void search_take_reads(struct search *s)
     }
 }
 
-/* Before the first not taken all are taken, behind the last taken none is. */
+/* Behind the last taken none is. Of those before it most are: the others are noted, in blocks of 32, so that
+ * an operation that lasts long costs one word, and not a bit for each that it spans. */
 static enum memo_answer search_remember(struct search *s)
 {
-    uint32_t first = s->next[s->p.known_count];
-    uint32_t begin = first / 64;
-    uint32_t end = s->high > first ? (s->high + 63) / 64 : begin;
     buf_reset(&s->words);
-    buf_put_u64(&s->words, first | (uint64_t)s->state.kind << 32);
+    buf_put_u64(&s->words, s->high | (uint64_t)s->state.kind << 32);
     buf_put_u64(&s->words, (uint64_t)s->state.n);
     buf_put_u64(&s->words, s->set);
-    buf_put(&s->words, slice_of(s->taken + begin, (end - begin) * sizeof *s->taken));
+    uint32_t noted = UINT32_MAX;
+    for (uint32_t i = s->next[s->p.known_count]; i < s->high; i = s->next[i]) {
+        if (i / 32 != noted) {
+            noted = i / 32;
+            buf_put_u64(&s->words, (uint64_t)noted << 32 | (uint32_t)(s->taken[i / 64] >> (noted % 2 * 32)));
+        }
+    }
     if (!buf_ok(&s->words)) {
         return MEMO_NO_MEMORY;
     }

@@ -234,6 +234,16 @@ bool json_get_signed(const struct json *v, int64_t *out)
     return true;
 }
 
+bool json_get_bool(const struct json *v, bool *out)
+{
+    const json_t *inner = json_inner(v);
+    if (!json_is_boolean(inner)) {
+        return false;
+    }
+    *out = json_is_true(inner);
+    return true;
+}
+
 bool json_is_nothing(const struct json *v)
 {
     return v == NULL || json_is_null(json_inner(v));
@@ -242,6 +252,11 @@ bool json_is_nothing(const struct json *v)
 bool json_has_members(const struct json *v)
 {
     return json_is_object((const json_t *)v);
+}
+
+bool json_has_items(const struct json *v)
+{
+    return json_is_array((const json_t *)v);
 }
 
 bool json_next(const struct json *object, void **at, const char **name, const struct json **value)

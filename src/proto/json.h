@@ -48,8 +48,10 @@ size_t json_len(const struct json *array);
 const struct json *json_at(const struct json *array, size_t i);
 bool json_get_number(const struct json *v, uint64_t *out);
 bool json_get_signed(const struct json *v, int64_t *out);
+bool json_get_bool(const struct json *v, bool *out);
 bool json_is_nothing(const struct json *v);  /* null, or not there at all */
 bool json_has_members(const struct json *v); /* an object, empty or not */
+bool json_has_items(const struct json *v);   /* an array, empty or not */
 
 /* The members of an object in their order: *at is NULL before the first. False: there is none any more. */
 bool json_next(const struct json *object, void **at, const char **name, const struct json **value);

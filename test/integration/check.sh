@@ -47,6 +47,19 @@ expect 2 "$BIN/dkvctl" check one two
 expect 2 "$BIN/dkvctl" check --max-states few "$DIR/whole.jsonl"
 say "broken lines: file, number and reason; wrong words: 2"
 
+# One get lasts as long as 100,000 puts. Each state used to remember all that it spans: 600 MB.
+awk 'BEGIN {
+    n = 100000
+    line = "{\"client\":%d,\"op\":\"%s\",\"key\":\"k\",\"value\":\"v%d\",\"call\":%d,\"return\":%d,\"outcome\":\"ok\"}\n"
+    printf line, 1, "get", n, 0, 2 * n + 2
+    for (i = 1; i <= n; i++) printf line, 2, "put", i, 2 * i, 2 * i + 1
+}' >"$DIR/long.jsonl"
+peak_kib=$(ASAN_OPTIONS=quarantine_size_mb=1 /usr/bin/python3 -c 'import resource, subprocess, sys
+subprocess.run(sys.argv[1:], check=True, stdout=subprocess.DEVNULL)
+print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)' "$BIN/dkvctl" check "$DIR/long.jsonl")
+((peak_kib < 300 * 1024)) || fail "one slow operation took $peak_kib KiB"
+say "one slow operation among 100,000: $peak_kib KiB"
+
 # Twenty increments by different powers of two, each of which may have happened: a million sums, and none is the one read.
 for ((i = 0; i < 20; i++)); do
     printf '{"client":%d,"op":"incr","key":"k","value":[%d,null],"call":0,"outcome":"unknown"}\n' "$i" "$((1 << i))"
