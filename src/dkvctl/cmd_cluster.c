@@ -438,7 +438,7 @@ static int up_run_signed(struct up *u)
 
 static int up_run(struct up *u)
 {
-    int lock = -1;
+    struct lockfile lock = {.fd = -1};
     struct buf why = {0};
     (void)mkdir(u->dir, 0700); /* if it is not there then, its lock says why */
     if (strcmp(u->dir, CLUSTER_DIR) != 0) {
@@ -447,9 +447,7 @@ static int up_run(struct up *u)
     }
     dkv_err err = local_lock(u->dir, up_limit_ms(u), &lock, &why);
     int code = err == DKV_OK ? up_run_signed(u) : cluster_refuse(u->ctl, u->dir, err, &why);
-    if (err == DKV_OK) {
-        close(lock);
-    }
+    lockfile_drop(&lock);
     if (code != 0) {
         (void)rmdir(u->dir); /* if it was made in vain there is nothing in it */
     }
@@ -620,7 +618,7 @@ static int down_run(const struct ctl *ctl, const char *dir)
 {
     struct local l = {0};
     struct buf why = {0};
-    int lock = -1;
+    struct lockfile lock = {.fd = -1};
     dkv_err err = DKV_LOCKED;
     uint64_t end_us = session_now_us() + CLUSTER_UP_MS * UINT64_C(1000);
     while (err == DKV_LOCKED && session_now_us() < end_us) {
@@ -633,9 +631,7 @@ static int down_run(const struct ctl *ctl, const char *dir)
         code = down_all(ctl, &l);
         local_fini(&l);
     }
-    if (err == DKV_OK) {
-        close(lock);
-    }
+    lockfile_drop(&lock);
     buf_fini(&why);
     return code;
 }

@@ -17,6 +17,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "net/lockfile.h"
 
 #include <limits.h>
 #include <sys/types.h>
@@ -66,9 +67,9 @@ unsigned local_find(const struct local *l, const char *name);
 /* ---- processes ---------------------------------------------------------------------------------------- */
 
 /* Wait for up to ms until no other process holds DIR: two would each begin a cluster there, or start the same
- * node. Held until *fd is closed, and by a node that is being started until it holds its own lock: who has
+ * node. Held until it is dropped, and by a node that is being started until it holds its own lock: who has
  * this one sees every node. DKV_NOT_FOUND: no such directory. DKV_LOCKED, DKV_IO: why. */
-dkv_err local_lock(const char *dir, uint64_t ms, int *fd, struct buf *why) MUST_CHECK;
+dkv_err local_lock(const char *dir, uint64_t ms, struct lockfile *lock, struct buf *why) MUST_CHECK;
 
 /* What node i is doing; *pid is set unless it is down. */
 enum local_state local_state(const struct local *l, unsigned i, pid_t *pid);

@@ -1,7 +1,6 @@
 /* local_node.c - the nodes of a local cluster as processes. */
 #include "base/mem.h"
 #include "dkvctl/local.h"
-#include "net/lockfile.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +9,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -100,35 +98,30 @@ bool local_wait_down(const struct local *l, unsigned i, uint64_t ms)
     }
 }
 
-dkv_err local_lock(const char *dir, uint64_t ms, int *fd, struct buf *why)
+/* 0, or the errno. */
+static int local_look(const char *dir, const char *name)
 {
-    *fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool is_node = *fd >= 0 && faccessat(*fd, "snapshots/map", F_OK, 0) == 0 &&
-                   faccessat(*fd, "cluster.conf", F_OK, 0) != 0;
-    if (is_node) { /* whose dkvd holds it for as long as it runs */
-        close(*fd);
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    return access(path, R_OK) == 0 ? 0 : errno;
+}
+
+dkv_err local_lock(const char *dir, uint64_t ms, struct lockfile *lock, struct buf *why)
+{
+    int number = local_look(dir, ".");
+    if (number != 0) {
+        buf_put_text(why, number == ENOENT ? "there is no cluster" : strerror(number));
+        return number == ENOENT ? DKV_NOT_FOUND : DKV_IO;
+    }
+    if (local_look(dir, "snapshots/map") == 0 && local_look(dir, "cluster.conf") != 0) {
         buf_put_text(why, "there is no cluster: it is the data directory of one node");
         return DKV_NOT_FOUND;
     }
-    for (uint64_t waited = 0; *fd >= 0; waited += LOCAL_POLL_MS) {
-        if (flock(*fd, LOCK_EX | LOCK_NB) == 0) {
-            return DKV_OK;
-        }
-        if (errno != EWOULDBLOCK || waited >= ms) {
-            break;
-        }
-        local_sleep_ms(LOCAL_POLL_MS);
-    }
-    int number = errno;
-    if (*fd >= 0) {
-        close(*fd);
-    }
-    if (number == EWOULDBLOCK) {
+    dkv_err err = lockfile_take_directory(lock, dir, ms);
+    if (err != DKV_OK) {
         buf_put_text(why, "another cluster up or down is at work there");
-        return DKV_LOCKED;
     }
-    buf_put_text(why, number == ENOENT ? "there is no cluster" : strerror(number));
-    return number == ENOENT ? DKV_NOT_FOUND : DKV_IO;
+    return err;
 }
 
 /* The program to start: $DKVD, else dkvd beside this program, else the one in PATH. */

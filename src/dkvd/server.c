@@ -400,7 +400,7 @@ static int server_lock(struct server *s)
         return EXIT_ERROR;
     }
     buf_printf(&path, "%s/LOCK", s->options->settings.data_dir);
-    dkv_err err = lockfile_take_directory(&s->directory, s->options->settings.data_dir);
+    dkv_err err = lockfile_take_directory(&s->directory, s->options->settings.data_dir, LOCKFILE_WAIT_MS);
     err = err == DKV_OK ? lockfile_take(&s->lock, buf_text(&path)) : err;
     buf_fini(&path);
     if (err == DKV_LOCKED) {

@@ -16,8 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOCKFILE_STAT_FIELD 22   /* start time, of /proc/PID/stat */
-#define LOCKFILE_WAIT_MS    250u /* a killed process lets go of the directory some ms after the file */
+#define LOCKFILE_STAT_FIELD 22 /* start time, of /proc/PID/stat */
+#define LOCKFILE_POLL_MS    10u
 
 static dkv_err lockfile_error(const char *path, int number)
 {
@@ -92,22 +92,23 @@ dkv_err lockfile_take(struct lockfile *l, const char *path)
 }
 
 /* Where a directory cannot be locked, its file is all there is. */
-static dkv_err lockfile_lock_directory(struct lockfile *l, const char *path, int how)
+static dkv_err lockfile_lock_directory(struct lockfile *l, const char *path, int how, uint64_t wait_ms)
 {
     *l = (struct lockfile){.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    for (unsigned ms = 0; l->fd >= 0 && flock(l->fd, how | LOCK_NB) < 0 && errno == EWOULDBLOCK; ms++) {
-        if (ms == LOCKFILE_WAIT_MS) {
+    for (uint64_t ms = 0; l->fd >= 0 && flock(l->fd, how | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+         ms += LOCKFILE_POLL_MS) {
+        if (ms >= wait_ms) {
             lockfile_drop(l);
             return DKV_LOCKED;
         }
-        usleep(1000);
+        usleep(LOCKFILE_POLL_MS * 1000);
     }
     return DKV_OK;
 }
 
-dkv_err lockfile_take_directory(struct lockfile *l, const char *path)
+dkv_err lockfile_take_directory(struct lockfile *l, const char *path, uint64_t wait_ms)
 {
-    return lockfile_lock_directory(l, path, LOCK_EX);
+    return lockfile_lock_directory(l, path, LOCK_EX, wait_ms);
 }
 
 dkv_err lockfile_share(struct lockfile *l, const char *path)
@@ -116,7 +117,7 @@ dkv_err lockfile_share(struct lockfile *l, const char *path)
     if (l->fd < 0 && errno == ENOENT) {
         char copy[PATH_MAX];
         snprintf(copy, sizeof copy, "%s", path);
-        return lockfile_lock_directory(l, dirname(copy), LOCK_SH);
+        return lockfile_lock_directory(l, dirname(copy), LOCK_SH, LOCKFILE_WAIT_MS);
     }
     if (l->fd < 0) {
         return lockfile_error(path, errno);

@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#define LOCKFILE_WAIT_MS 250u /* a killed process lets go of the directory some ms after the file */
+
 struct lockfile {
     int fd; /* private; below 0: not held */
 };
@@ -18,8 +20,8 @@ struct lockfile {
 dkv_err lockfile_take(struct lockfile *l, const char *path) MUST_CHECK;
 
 /* The directory of such a file, to be taken before it: people remove what looks like a stale lock.
- * DKV_LOCKED: another process has it, or shares it. */
-dkv_err lockfile_take_directory(struct lockfile *l, const char *path) MUST_CHECK;
+ * DKV_LOCKED: after wait_ms another process still has it, or shares it. This one a forked child holds, too. */
+dkv_err lockfile_take_directory(struct lockfile *l, const char *path, uint64_t wait_ms) MUST_CHECK;
 
 /* For readers: nobody can take it until it is dropped, others may share it, and the file is not changed. One
  * that is missing is not made: its directory is shared then. DKV_LOCKED: a process has taken it. */

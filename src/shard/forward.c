@@ -108,7 +108,7 @@ dkv_err forward_send(struct forwards *fs, struct forward *f, uint64_t now_ms)
     }
     uint32_t slot = fs->free_head;
     struct request request = f->request;
-    uint64_t by_ms = f->sooner_ms != 0 && f->sooner_ms < f->deadline_ms ? f->sooner_ms : f->deadline_ms;
+    uint64_t by_ms = f->sooner_ms != 0 ? f->sooner_ms : f->deadline_ms;
     request.timeout_ms = forward_timeout(by_ms > now_ms ? by_ms - now_ms : 0);
     buf_reset(&fs->body);
     native_put_forward(&fs->body, &request);
