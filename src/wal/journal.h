@@ -179,7 +179,7 @@ uint64_t journal_writing(const struct journal *j);
 void journal_close(struct journal *j, journal_cb cb, void *ctx);
 
 /* Read a journal without touching it, of whatever cluster and node: the disk's write, make and remove are not
- * called. Otherwise as journal_open(), errors too. */
+ * called. Otherwise as journal_open(), errors too. DKV_NOT_FOUND: it would be new (journal_is_new()). */
 dkv_err journal_read(struct disk *disk, const struct journal_replay *replay, struct buf *why) MUST_CHECK;
 
 /* Free at once, as a crash would; nothing may be pending in the seam, nor may this be called from inside a

@@ -558,6 +558,10 @@ dkv_err replay_read_only(struct disk *disk, const struct journal_replay *to, str
     struct replay_end end = {.commits = mem_zalloc(SHARDS_MAX + 1, sizeof *end.commits), .keep = &keep};
     struct replay r = {.config = &config, .to = to, .end = &end, .why = why, .read_only = true};
     dkv_err err = end.commits == NULL ? DKV_NO_MEMORY : replay_finish(&r);
+    if (err == DKV_OK && end.last.generation == 0) {
+        buf_put_text(why, "it is empty");
+        err = DKV_NOT_FOUND;
+    }
     keep_fini(&keep);
     mem_free(end.commits);
     return err;

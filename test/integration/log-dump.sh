@@ -74,3 +74,7 @@ expect 10 "$BIN/dkvctl" log dump "$DIR/n1"
 [[ $OUT == '' ]] || fail "a damaged journal was printed"
 grep -q '\.seg: offset [0-9]' <<<"$ERR" || fail "no file and offset in: $ERR"
 say "a damaged journal: exit 10, with file and offset"
+
+rm "$DIR"/n2/journal/*.seg
+expect 3 "$BIN/dkvctl" log dump "$DIR/n2"
+[[ $ERR == *'it is empty'* ]] || fail "said: $ERR"

@@ -79,7 +79,9 @@ expect 10 recover "$DIR/n3" "$DIR/damaged"
 [[ $OUT == '' && $ERR == *"$DIR/damaged: "*'.seg: offset '* ]] || fail "printed '$OUT', said '$ERR'"
 say "the same directory twice, none, a lost snapshot, a damaged journal: each is told"
 
-# Where all shards have a majority nothing is lost, and the nodes serve as they are.
+# Where all shards have a majority nothing is lost, and the nodes serve as they are: unless they lack their snapshots.
+expect 0 recover "$DIR"/n[1-5]
+[[ $ERR == *'a node that lacks a snapshot does not start'* ]] || fail "said: $ERR"
 rm -r "$DIR/n1"
 expect 0 recover "$DIR/n2" "$DIR/n3" "$DIR/n4" "$DIR/n5"
 [[ $ERR == *'nothing is lost'* ]] || fail "said: $ERR"
