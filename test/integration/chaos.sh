@@ -88,6 +88,23 @@ wait_until 60 "the run to wait" grep -q 'waiting up to 10 s for the replicas' "$
 disown "$run" # nobody needs to hear of its end
 kill -KILL "$run"
 
+say "a gap that lasts beyond the end of a run counts whole"
+mkfifo "$DIR/told"
+"$BIN/dkvctl" -e "$ENDPOINTS" chaos run --faults - --seed 12 --out "$DIR/out" <"$DIR/told" >"$DIR/gap" 2>&1 &
+run=$!
+OTHERS+=("$run")
+exec {told}>"$DIR/told"
+wait_until 60 "the load to begin" test -s "$DIR/out/12/history.jsonl"
+echo 'pause all' >&"$told"
+node_signal STOP n1
+printf 'heal\nend\n' >&"$told"
+quiet ctl -t 2s put two seconds || true
+node_signal CONT n1
+wait_until 20 "the gap to be told" grep -q 'without a write' "$DIR/gap"
+grep -qE 'without a write +[0-9]{4,} ms' "$DIR/gap" || fail "two seconds are told as $(<"$DIR/gap")"
+disown "$run"
+kill -KILL "$run"
+
 say "one that is to compare them, and does not, is bad"
 "$BIN/dkvctl" -e "$ENDPOINTS" chaos run --seconds 5 --faults none --must-compare --out "$DIR/out" >"$DIR/waiting" 2>&1 &
 uncompared=$! # it waits beside what follows

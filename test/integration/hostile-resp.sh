@@ -19,6 +19,7 @@ array() {
 }
 good=$(array PING)$(array QUIT)
 lost='lost'
+slow="*[$(rep 10000 z)]"
 unknown='-ERR unknown command'
 keys="-ERR unknown command 'KEYS': it would touch every key at once; see SCAN, and dkvctl delete --prefix"
 
@@ -69,6 +70,8 @@ cases=(
     "EX 2^63 | $(array SET a 1 EX 9223372036854775808) | -ERR value is not an integer or out of range"
     "NX and XX | $(array SET a 1 NX XX) | -ERR syntax error"
     "a pattern made to be slow | $(array SCAN 0 MATCH "$(rep 3000 '*a')b") | *2 \$1 0 *0"
+    "patterns that are too slow together | $(array CONFIG GET "$slow" "$slow" save) | *0"
+    "one of them is not | $(array CONFIG GET "$slow" save) | *2 \$4 save \$0 "
 )
 
 for case in "${cases[@]}"; do
