@@ -29,16 +29,18 @@ static bool data_stdin_is_data(void)
            (S_ISFIFO(st.st_mode) || S_ISREG(st.st_mode) || S_ISSOCK(st.st_mode));
 }
 
+static bool data_names_stdin(const char *word)
+{
+    return strcmp(word, "-") == 0 || strcmp(word, "@-") == 0;
+}
+
 int data_take_source(struct ctl *ctl, const struct arg_input *in, const char *what, const char **path)
 {
     const char *word = in->operands > 0 ? in->argv[1] : NULL;
     *path = "-";
-    if (word != NULL && word[0] == '@') {
+    if (word != NULL && !data_names_stdin(word)) {
         *path = word + 1;
-        return CTL_GO;
-    }
-    if (word != NULL && strcmp(word, "-") != 0) {
-        return ctl_usage_error(ctl, "%s from standard input (-) or @FILE", what);
+        return word[0] == '@' ? CTL_GO : ctl_usage_error(ctl, "%s from standard input (-) or @FILE", what);
     }
     if (ctl->batch != NULL) {
         return ctl_usage_error(ctl, "standard input is taken by the commands");
@@ -71,11 +73,11 @@ static int data_value_fetch(struct ctl *ctl, struct data_value *v, const char *f
     if (from == NULL && (ctl->batch != NULL || !data_stdin_is_data())) {
         return ctl_usage_error(ctl, "VALUE is missing");
     }
-    if (from != NULL && strcmp(from, "-") == 0 && ctl->batch != NULL) {
+    if (from != NULL && data_names_stdin(from) && ctl->batch != NULL) {
         return ctl_usage_error(ctl, "standard input is taken by the commands");
     }
     dkv_err err = DKV_OK;
-    if (from == NULL || strcmp(from, "-") == 0) {
+    if (from == NULL || data_names_stdin(from)) {
         err = input_read_file("-", max, &v->text);
     } else if (from[0] == '@') {
         err = input_read_file(from + 1, max, &v->text);

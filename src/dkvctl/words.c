@@ -40,6 +40,9 @@ static dkv_err words_take_escape(struct words_cut *cut, struct buf *out)
         return DKV_OK;
     }
     const char *name = strchr(names, c);
+    if (name == NULL && strchr("\"\\$`", c) == NULL) {
+        buf_put_u8(out, '\\'); /* it escapes nothing, and stays */
+    }
     buf_put_u8(out, name != NULL ? (uint8_t)bytes[name - names] : c);
     return DKV_OK;
 }

@@ -2,8 +2,8 @@
  *
  *   put greeting "hello world"      'single quotes keep everything', a # in front makes the line a comment
  *
- * Within double quotes \n \t \r \xNN are what they say; elsewhere a backslash keeps the next byte as it is.
- */
+ * A backslash keeps the next byte as it is. Within double quotes it does so only for " \ $ and `, and \n \t
+ * \r \xNN are what they say. */
 #ifndef DKV_DKVCTL_WORDS_H
 #define DKV_DKVCTL_WORDS_H
 

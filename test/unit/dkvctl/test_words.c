@@ -25,6 +25,7 @@ static const struct {
     {"put k \"a\\nb\\tc\\rd\\\\e\\\"f\"", "put|k|a\nb\tc\rd\\e\"f"},
     {"put k \"\\x41\\x7e\"", "put|k|A~"},
     {"put k \"caf\xc3\xa9\"", "put|k|caf\xc3\xa9"},
+    {"put k \"C:\\dir \\$\\.\"", "put|k|C:\\dir $\\."},
     {"put k \\", "put|k|\\"},
     {"put k \"open", NULL},
     {"put k 'open", NULL},
