@@ -53,10 +53,10 @@ static void scan_print_item(const struct ctl *ctl, const struct scan *s, const s
             table_printf(table, "%" PRIu64, item->version);
         }
     } else {
-        out_bytes(item->key);
+        data_print_text(ctl, item->key);
         if (!s->pages.keys_only) {
             out_printf("\t");
-            out_bytes(value_unmarked(item->value));
+            data_print_text(ctl, value_unmarked(item->value));
         }
         out_printf("\n");
     }

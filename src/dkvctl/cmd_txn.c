@@ -35,21 +35,17 @@ static void txn_json_result(struct json *item, const struct txn_op *op, const st
     }
 }
 
-/* A line for each operation. False: it must not go to this terminal. */
-static bool txn_print_result(const struct ctl *ctl, const struct txn_op *op, const struct txn_result *result)
+/* A line for each operation. */
+static void txn_print_result(const struct ctl *ctl, const struct txn_op *op, const struct txn_result *result)
 {
     if (result->err == DKV_NOT_FOUND) {
         out_printf("NOT_FOUND\n");
     } else if (op->kind == TXN_GET || op->kind == TXN_INCR) {
-        if (data_refuse_binary(ctl, result->value)) {
-            return false;
-        }
-        out_bytes(value_unmarked(result->value));
+        data_print_text(ctl, value_unmarked(result->value));
         out_printf("\n");
     } else {
         out_printf("OK\n");
     }
-    return true;
 }
 
 /* Skip to the operations of the list that was taken. */
@@ -77,8 +73,8 @@ static dkv_err txn_print_all(const struct ctl *ctl, struct txn_results *results,
             struct json *item = json_new_object();
             txn_json_result(item, &op, &result);
             json_add(list, item);
-        } else if (!txn_print_result(ctl, &op, &result)) {
-            return DKV_CANCELED;
+        } else {
+            txn_print_result(ctl, &op, &result);
         }
     }
     return DKV_OK;

@@ -4,6 +4,7 @@
  * behind its event, so whoever has dealt with that line goes on from there and misses nothing. */
 #include "dkvctl/child.h"
 #include "dkvctl/ctl.h"
+#include "dkvctl/data.h"
 #include "dkvctl/output.h"
 #include "dkvctl/session.h"
 #include "proto/token.h"
@@ -82,10 +83,10 @@ static void watch_print(const struct watching *w, const struct watched *e)
         return;
     }
     out_printf("%s ", watch_names[e->kind]);
-    out_bytes(e->key);
+    data_print_text(w->ctl, e->key);
     if (e->kind == WATCHED_PUT) {
         out_printf(" ");
-        out_bytes(value_unmarked(e->value));
+        data_print_text(w->ctl, value_unmarked(e->value));
     }
     out_printf("\n");
 }

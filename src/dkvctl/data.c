@@ -170,9 +170,12 @@ int data_ttl_take(struct ctl *ctl, uint64_t given_ms, struct request *req)
 
 /* ---- answers ------------------------------------------------------------------------------------------ */
 
-/* What a terminal would not take as text. */
-static bool data_is_binary(struct slice s)
+/* It would go to a terminal, which would not take it as text, and was not asked to (--output raw). */
+static bool data_is_unfit(const struct ctl *ctl, struct slice s)
 {
+    if (ctl->output == OUTPUT_RAW || !out_is_terminal()) {
+        return false;
+    }
     for (size_t i = 0; i < s.len; i++) {
         uint8_t c = s.data[i];
         if ((c < ' ' && c != '\n' && c != '\t' && c != '\r') || c == 0x7f) {
@@ -184,12 +187,23 @@ static bool data_is_binary(struct slice s)
 
 bool data_refuse_binary(const struct ctl *ctl, struct slice value)
 {
-    if (ctl->output == OUTPUT_RAW || !out_is_terminal() || !data_is_binary(value)) {
+    if (!data_is_unfit(ctl, value)) {
         return false;
     }
     out_error("%s: the value is binary and would go to a terminal; use --output raw or json",
               ctl->command->name);
     return true;
+}
+
+void data_print_text(const struct ctl *ctl, struct slice s)
+{
+    struct buf shown = {0};
+    if (data_is_unfit(ctl, s)) {
+        text_escape(s, SIZE_MAX, &shown);
+        s = buf_slice(&shown);
+    }
+    out_bytes(s);
+    buf_fini(&shown);
 }
 
 struct json *data_ok_json(const struct reply *rep)

@@ -60,6 +60,9 @@ int data_ttl_take(struct ctl *ctl, uint64_t given_ms, struct request *req);
 /* True, and said: the value is no text and would go to a terminal that was not to get it (--output raw). */
 bool data_refuse_binary(const struct ctl *ctl, struct slice value);
 
+/* Print a key or value; escaped where that would refuse it: for what cannot simply be asked for again. */
+void data_print_text(const struct ctl *ctl, struct slice s);
+
 /* "OK", or the JSON of a change. */
 void data_print_ok(const struct ctl *ctl, const struct reply *rep);
 

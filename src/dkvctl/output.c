@@ -98,7 +98,9 @@ int out_finish(int code)
 
 bool out_is_terminal(void)
 {
-    return isatty(STDOUT_FILENO) == 1;
+    static int is = -1; /* a scan asks for each key */
+    is = is < 0 ? isatty(STDOUT_FILENO) : is;
+    return is == 1;
 }
 
 bool out_has_color(const struct ctl *ctl)

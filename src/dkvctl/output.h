@@ -1,7 +1,7 @@
 /* output.h - data on stdout, words on stderr, in every format of --output.
  *
  * Text from the store is printed exactly as it is with simple and raw, and escaped in tables and messages, so
- * that a key cannot write to somebody's terminal. */
+ * that a key cannot write to somebody's terminal. (Nor with simple: dkvctl/data.h.) */
 #ifndef DKV_DKVCTL_OUTPUT_H
 #define DKV_DKVCTL_OUTPUT_H
 

@@ -26,6 +26,11 @@ if can_talk; then
     [[ $CODE == 1 && $SAID == *"--output raw"* && $SAID != *$'\033[2J'* ]] || fail "a binary value at a terminal: $CODE: $SAID"
     at_terminal 'get binary --raw'
     [[ $CODE == 0 && $SAID == *$'\033[2J'* ]] || fail "a binary value with --raw: $CODE: $SAID"
+    printf 'then\nget binary\n' >"$DIR/txn"
+    for words in 'scan binary' "txn @$DIR/txn"; do
+        at_terminal "$words"
+        [[ $CODE == 0 && $SAID == *'escape \x1b[2J'* ]] || fail "$words at a terminal: $CODE: ${SAID@Q}"
+    done
     at_terminal 'put text'
     [[ $CODE == 2 ]] || fail "a put without a value at a terminal: $CODE: $SAID"
     expect_out 'plain words' ctl get text
