@@ -33,7 +33,7 @@ void child_set(struct child *c, const char *name, struct slice value)
 {
     ensure(c->variables < CHILD_VARIABLES_MAX);
     if (value.len > 0 && memchr(value.data, 0, value.len) != NULL) {
-        return;
+        value.len = 0;
     }
     c->at[c->variables++] = c->text.len;
     buf_put_text(&c->text, name);

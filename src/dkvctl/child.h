@@ -39,7 +39,7 @@ struct child {
     size_t variables;               /* private */
 };
 
-/* NAME=value beside the environment of this process, before child_start(). One with a NUL byte is left out:
+/* NAME=value beside the environment of this process, before child_start(). One with a NUL byte is empty:
  * no environment holds it. */
 void child_set(struct child *c, const char *name, struct slice value);
 

@@ -33,6 +33,7 @@ static void mget_print_json(struct mget *g, struct slice key, const struct txn_r
         json_set(item, "version", json_new_number(result->version));
     } else if (result->err == DKV_NOT_FOUND) {
         json_set(item, "value", json_new_null());
+        json_set(item, "found", json_new_bool(false)); /* or import would store "null" */
     } else {
         json_set(item, "error", json_new_text(err_text(result->err)));
     }

@@ -132,7 +132,13 @@ expect_out "$(<"$DIR/lines")" ctl mget "${asked[@]}"
 expect 3 ctl mget "${asked[0]}" nokey "${asked[1]}"
 [[ $OUT == "$(head -n 2 "$DIR/lines")" && $ERR == "NOT_FOUND nokey" ]] || fail "mget printed '$OUT' and said '$ERR'"
 expect 3 ctl mget "${asked[0]}" nokey -o jsonl
-[[ $(tail -n 1 <<<"$OUT") == '{"key":"nokey","value":null}' ]] || fail "mget -o jsonl printed $OUT"
+[[ $(tail -n 1 <<<"$OUT") == '{"key":"nokey","value":null,"found":false}' ]] || fail "mget -o jsonl printed $OUT"
+expect 2 ctl import <<<"$(tail -n 1 <<<"$OUT")"
+expect 3 ctl get nokey
+for line in 'put k @-' 'mput @-' 'txn @-'; do
+    expect 2 ctl <<<"$line"
+    [[ $ERR == *'taken by the commands'* ]] || fail "$line, among commands, said: $ERR"
+done
 expect 0 ctl mget "${asked[0]}" "${asked[0]}" -o json
 [[ $OUT == '[{"key":"'"${asked[0]}"'","value":"of shard '* ]] || fail "mget -o json printed $OUT"
 

@@ -94,6 +94,12 @@ expect 7 ctl watch w:large --since "$cursor" -- sh -c 'echo "$DKV_EVENT $DKV_KEY
 [[ $OUT == "PUT w:large end" ]] || fail "going on behind what is gone began with: $OUT"
 say "a watch too far behind was told so, and went on from the cursor it got"
 
+# A key with a zero byte fits no variable, which then is not that of an outer watch either.
+expect 0 ctl mput <<<'{"key":"w:large\u0000","value":"v"}'
+DKV_KEY=outer expect 7 ctl watch --prefix w:large --since "$cursor" -- sh -c '[ -n "$DKV_KEY" ] && [ "$DKV_KEY" != outer ] ||
+    { echo "<$DKV_KEY>" && exit 7; }'
+[[ $OUT == '<>' ]] || fail "DKV_KEY of a key with a zero byte: $OUT"
+
 # What expires is an event, too.
 expect 0 ctl put w:large gone --ttl 1s
 expect 7 ctl watch w:large --since "$cursor" -- sh -c 'echo "$DKV_EVENT $DKV_VERSION"; [ "$DKV_EVENT" != EXPIRE ] || exit 7'
