@@ -56,24 +56,28 @@ static uint32_t locks_of_token(const struct rules *r, const uint32_t *all, uint3
 }
 
 /* Each holder of a lock, by token: against the first who had the same, and against the one of those before
- * whose time lasts longest. */
+ * who asked last, and the one whose time lasts longest. */
 static void locks_check_holders(struct rules *r, const uint32_t *all, uint32_t n)
 {
     const struct fact *longest = NULL;
+    const struct fact *latest = NULL;
     uint64_t end = 0;
     for (uint32_t at = 0, same = 0; at < n; at += same) {
         const struct fact *first = facts_get(r->facts, all[at]);
         same = locks_of_token(r, all + at, n - at);
         longest = longest != NULL && longest->key == first->key ? longest : NULL;
+        latest = longest != NULL ? latest : NULL;
+        const struct fact *before = latest;
         for (uint32_t i = at; i < at + same && facts_get(r->facts, all[i])->kind == FACT_LOCK; i++) {
             const struct fact *f = facts_get(r->facts, all[i]);
             if (f->client != first->client) {
                 lock_break(r, first, f, "have the same token");
-            } else if (longest != NULL && f->ret < longest->call) {
-                lock_break(r, longest, f, "have their tokens in the wrong order");
+            } else if (before != NULL && f->ret < before->call) {
+                lock_break(r, before, f, "have their tokens in the wrong order");
             } else if (longest != NULL && f->ret < end) {
                 lock_break(r, longest, f, "held it at the same time");
             }
+            latest = latest == NULL || f->call > latest->call ? f : latest;
         }
         uint64_t own_end = lock_end(r, all + at, same, first);
         if (first->kind == FACT_LOCK && (longest == NULL || own_end >= end)) {
