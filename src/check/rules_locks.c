@@ -55,8 +55,8 @@ static uint32_t locks_of_token(const struct rules *r, const uint32_t *all, uint3
     return i;
 }
 
-/* Each holder of a lock, by token: against the first who had the same, and against the one of those before
- * who asked last, and the one whose time lasts longest. */
+/* Each holder of a lock, by token: against the first who had the same, and against two of those with lower
+ * tokens: who asked last, and whose time lasts longest. */
 static void locks_check_holders(struct rules *r, const uint32_t *all, uint32_t n)
 {
     const struct fact *longest = NULL;

@@ -100,8 +100,12 @@ static void http_on_reply(struct router_call *call, const struct reply *reply)
         return;
     }
     http_describe(c, reply);
-    if (!c->resumes && !op_is_change(call->request.op) && reply->value.len > c->web->ops->room(c->web)) {
-        http_answer_detail(c, 503, "too many long answers are on their way");
+    static const char crowded[] = "too many long answers are on their way";
+    bool fits = op_is_change(call->request.op) || reply->value.len <= c->web->ops->room(c->web);
+    if (!fits && c->resumes) {
+        c->on_reply(c, &(struct reply){.err = DKV_UNAVAILABLE, .detail = slice_str(crowded)});
+    } else if (!fits) {
+        http_answer_detail(c, 503, crowded);
     } else if (reply->err == DKV_OK || c->all_replies) {
         c->on_reply(c, reply);
     } else {

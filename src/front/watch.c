@@ -145,7 +145,7 @@ static dkv_err watch_verdict(const struct watch *w, struct buf *why)
     if (w->cursor.now) {
         buf_put_text(why,
                      "a cursor over so many shards does not fit: watch one key, or a prefix with a {tag}");
-        return DKV_LIMIT;
+        return DKV_BAD_REQUEST;
     }
     if (unheard != NULL && (w->n == 0 || !unheard->placed)) {
         buf_printf(why, "nothing was heard of shard %u", unheard->shard);

@@ -160,7 +160,8 @@ START_TEST(a_browser_that_comes_back_at_a_bad_moment_gets_200)
     web_ask(w, h, request, &a);
     web_room_bytes = SIZE_MAX;
     ck_assert_uint_eq(a.status, 200);
-    end(&a);
+    ck_assert_str_eq(events(&a), "failed ");
+    web_fini(&a);
 
     router_stop(w->hosts[1].router);
     web_ask(w, h, request, &a);

@@ -198,6 +198,18 @@ START_TEST(a_cursor_that_lacks_a_shard_gets_its_place_before_any_events)
 }
 END_TEST
 
+/* Not DKV_LIMIT, after which clients ask again. */
+START_TEST(a_watch_of_more_shards_than_a_cursor_holds_is_refused_for_good)
+{
+    struct world *w = running_large(1, 1500);
+    struct watcher all;
+    watcher_init(&all, w, "k", true);
+    ck_assert_int_eq(watcher_poll(&all, 1), DKV_BAD_REQUEST);
+    watcher_fini(&all);
+    world_free(w);
+}
+END_TEST
+
 Suite *watch_load_suite(void)
 {
     Suite *s = suite_create("watch load");
@@ -209,6 +221,7 @@ Suite *watch_load_suite(void)
     tcase_add_loop_test(t, a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest, 0, 2);
     tcase_add_test(t, one_poll_reads_all_there_is_however_many_turns_it_takes);
     tcase_add_test(t, a_cursor_that_lacks_a_shard_gets_its_place_before_any_events);
+    tcase_add_test(t, a_watch_of_more_shards_than_a_cursor_holds_is_refused_for_good);
     suite_add_tcase(s, t);
     return s;
 }
