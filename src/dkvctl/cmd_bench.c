@@ -56,8 +56,8 @@ static int bench_check_protocol(struct bench *b)
     if (!is_native && b->wire == NULL) {
         return ctl_usage_error(ctl, "--protocol is native, resp or http");
     }
-    if (!is_native && ctl->consistency == READ_SESSION) {
-        return ctl_usage_error(ctl, "sessions need --protocol native");
+    if (!is_native && (ctl->consistency == READ_SESSION || ctl->max_stale_ms != 0)) {
+        return ctl_usage_error(ctl, "sessions and --max-stale need --protocol native");
     }
     if (b->replicas > 0 && strcmp(b->protocol, "resp") != 0) {
         return ctl_usage_error(ctl, "--replicas needs --protocol resp");

@@ -133,7 +133,9 @@ static void admit_explain_memory(const struct router *r, uint64_t used, struct b
 void admit_look_at_memory(const struct router *r, struct buf *why)
 {
     uint64_t used = router_memory(r);
-    if (used > r->config.limits.memory) {
+    enum memory_level level = admit_level_of(used, r->config.limits.memory);
+    /* The put that would go over the limit is refused, so a full node mostly stays just below it. */
+    if (level == MEMORY_OVER || (level == MEMORY_NEAR && r->memory_level == MEMORY_OVER)) {
         admit_explain_memory(r, used, why);
     }
 }

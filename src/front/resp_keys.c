@@ -158,7 +158,7 @@ bool resp_dbsize_ask(struct resp_ask *a, const struct resp_out *out)
     return true;
 }
 
-/* The sum of what the leaders say. False: a shard has none, and *shard is its number. */
+/* The sum of what the leaders say. False: that of a shard was not heard, and *shard is its number. */
 static bool dbsize_add(const struct pack_value *shards, uint64_t *sum, uint64_t *shard)
 {
     uint32_t n = 0;
@@ -166,7 +166,9 @@ static bool dbsize_add(const struct pack_value *shards, uint64_t *sum, uint64_t 
     for (uint32_t i = 0; i < n && is_whole; i++) {
         const struct pack_value *row = pack_at(shards, i);
         uint64_t keys = 0;
-        is_whole = pack_get_u64(pack_find(row, "id"), shard) && !pack_is_nil(pack_find(row, "leader")) &&
+        uint64_t leads = 0; /* a follower may not have heard of the last commits */
+        is_whole = pack_get_u64(pack_find(row, "id"), shard) &&
+                   pack_get_u64(pack_find(row, "leads"), &leads) && leads == 1 &&
                    pack_get_u64(pack_find(row, "keys"), &keys);
         *sum += keys;
     }
@@ -184,7 +186,7 @@ enum told resp_dbsize_tell(struct resp_ask *a, const struct reply *reply, const 
         return TOLD;
     }
     struct buf why = {0};
-    buf_printf(&why, "shard %u has no leader: its keys cannot be counted", (unsigned)shard);
+    buf_printf(&why, "shard %u has no leader that answers: its keys cannot be counted", (unsigned)shard);
     resp_put_error(out, "CLUSTERDOWN", buf_slice(&why));
     buf_fini(&why);
     return TOLD;

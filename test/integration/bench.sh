@@ -97,7 +97,8 @@ expect 5 bench -e "$(client_of n3)" --protocol resp
 expect 5 bench -e "$(http_of n1)" --protocol resp
 [[ $ERR == *'another protocol'* || $ERR == *'connection closed'* ]] || fail "$ERR"
 expect 5 bench -e "$(client_of n1)" --protocol http
-for flags in '--op all' '--mix e' '--clients 0' '--protocol tcp' '--protocol resp -c session' '--replicas 1' '--seconds 0'; do
+for flags in '--op all' '--mix e' '--clients 0' '--protocol tcp' '--protocol resp -c session' '--replicas 1' '--seconds 0' \
+    '--protocol http --max-stale 1s'; do
     # shellcheck disable=SC2086  # words
     expect 2 ctl bench $flags
 done

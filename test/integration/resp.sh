@@ -15,6 +15,7 @@ SHARDS=4
 cluster_init "$@"
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cluster_start
+cluster_wait_spread # DBSIZE needs every leader
 
 cli() { redis-cli -p "$(client_port "$1")" "${@:2}"; } # NAME ARGS...
 

@@ -734,6 +734,20 @@ START_TEST(health_names_the_reason)
 }
 END_TEST
 
+START_TEST(a_node_that_refuses_puts_just_below_its_memory_limit_is_not_healthy)
+{
+    struct router_call call = {.request = {.op = OP_HEALTH}, .cb = on_health};
+    struct asked a;
+    begin(1, FLOOR);
+    struct router *r = world->hosts[1].router;
+    router_set_limits(r, &(struct router_limits){.memory = router_memory(r) + 1});
+    ck_assert_int_eq(put_at(1, "k", &a), DKV_LIMIT);
+    router_submit(r, &call);
+    pass_ms(world, 100);
+    ck_assert_ptr_nonnull(strstr(reason, "(--max-memory): puts are refused"));
+}
+END_TEST
+
 Suite *disks_suite(void)
 {
     Suite *s = suite_create("disks");
@@ -768,6 +782,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, leaders_stay_where_every_disk_is_slow);
     tcase_add_test(t, a_node_whose_last_write_fails_does_not_end_as_if_all_were_well);
     tcase_add_test(t, health_names_the_reason);
+    tcase_add_test(t, a_node_that_refuses_puts_just_below_its_memory_limit_is_not_healthy);
     suite_add_tcase(s, t);
     return s;
 }

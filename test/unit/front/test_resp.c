@@ -577,6 +577,15 @@ START_TEST(without_a_quorum_writes_are_refused_and_readonly_goes_on)
 }
 END_TEST
 
+/* Its followers would count without what it has committed last. */
+START_TEST(keys_are_not_counted_without_a_leader_that_is_frozen)
+{
+    struct world *w = hall.world;
+    world_sleep(w, world_leader(w, 1) != 1 ? world_leader(w, 1) : world_leader(w, 2), 5000);
+    ck_assert_msg(strncmp(ASK("DBSIZE"), "-CLUSTERDOWN ", 13) == 0, "%s", guest.text);
+}
+END_TEST
+
 START_TEST(over_the_memory_limit_it_is_oom_and_deletes_go_on)
 {
     struct router *r = hall.world->hosts[1].router;
@@ -728,6 +737,7 @@ Suite *resp_suite(void)
     tcase_add_loop_test(t, whatever_is_asked_is_answered_once, 0, 6);
     tcase_add_test(t, a_scan_sees_every_key_once_while_others_come_and_go);
     tcase_add_test(t, without_a_quorum_writes_are_refused_and_readonly_goes_on);
+    tcase_add_test(t, keys_are_not_counted_without_a_leader_that_is_frozen);
     tcase_add_test(t, over_the_memory_limit_it_is_oom_and_deletes_go_on);
     tcase_add_test(t, an_mset_that_only_some_shards_have_room_for_is_to_be_tried_again);
     tcase_add_test(t, a_person_is_answered_in_lines);
