@@ -55,7 +55,7 @@ static void put_print(const struct ctl *ctl, const struct put *p, const struct r
     if (!out_is_json(ctl)) {
         out_printf("OK\n");
         if (p->want_previous && was_there) {
-            out_bytes(value_unmarked(rep->value));
+            data_print_text(ctl, value_unmarked(rep->value));
             out_printf("\n");
         }
         return;

@@ -133,9 +133,8 @@ static void admit_explain_memory(const struct router *r, uint64_t used, struct b
 void admit_look_at_memory(const struct router *r, struct buf *why)
 {
     uint64_t used = router_memory(r);
-    enum memory_level level = admit_level_of(used, r->config.limits.memory);
     /* The put that would go over the limit is refused, so a full node mostly stays just below it. */
-    if (level == MEMORY_OVER || (level == MEMORY_NEAR && r->memory_level == MEMORY_OVER)) {
+    if (used + r->refused_bytes > r->config.limits.memory) {
         admit_explain_memory(r, used, why);
     }
 }
@@ -186,6 +185,7 @@ bool admit_memory(struct router_call *call, struct replica *replica)
     uint64_t used = router_memory(r); /* this write is counted in it */
     bool full = used > r->config.limits.memory;
     admit_note_memory(r, used);
+    r->refused_bytes = full ? call->bytes : 0;
     if (full) {
         struct buf why = {0};
         admit_explain_memory(r, used - call->bytes, &why);

@@ -36,6 +36,7 @@ struct router {
     uint32_t pending;
     uint64_t pending_bytes; /* that the writes among them will take */
     uint64_t message_bytes; /* that are kept of them as they came */
+    uint64_t refused_bytes; /* that the last put would have added, if there was no memory for it */
     enum memory_level memory_level;
     struct health_told health;
     bool changed;

@@ -27,7 +27,7 @@ if can_talk; then
     at_terminal 'get binary --raw'
     [[ $CODE == 0 && $SAID == *$'\033[2J'* ]] || fail "a binary value with --raw: $CODE: $SAID"
     printf 'then\nget binary\n' >"$DIR/txn"
-    for words in 'scan binary' "txn @$DIR/txn"; do
+    for words in 'scan binary' "txn @$DIR/txn" 'put binary text --prev'; do
         at_terminal "$words"
         [[ $CODE == 0 && $SAID == *'escape \x1b[2J'* ]] || fail "$words at a terminal: $CODE: ${SAID@Q}"
     done

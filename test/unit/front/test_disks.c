@@ -745,6 +745,12 @@ START_TEST(a_node_that_refuses_puts_just_below_its_memory_limit_is_not_healthy)
     router_submit(r, &call);
     pass_ms(world, 100);
     ck_assert_ptr_nonnull(strstr(reason, "(--max-memory): puts are refused"));
+
+    router_set_limits(r, &(struct router_limits){.memory = router_memory(r) + 100});
+    call = (struct router_call){.request = {.op = OP_HEALTH}, .cb = on_health};
+    router_submit(r, &call);
+    pass_ms(world, 100);
+    ck_assert_ptr_null(strstr(reason, "--max-memory"));
 }
 END_TEST
 
