@@ -483,7 +483,8 @@ static void host_run(struct host *h)
     if (h->up && h->ended == 0 && rng_below(&w->rng, 4) == 0) {
         host_turn(h); /* clients first, then the other nodes: it may be long since it last ran */
     }
-    for (int i = 0; i < DELIVER_MAX && h->ended == 0 && net_sim_deliver(w->net, h->id); i++) {
+    /* One that fails while it closes is gone only when it has heard that its connections are. */
+    for (int i = 0; i < DELIVER_MAX && (h->ended == 0 || h->closing) && net_sim_deliver(w->net, h->id); i++) {
     }
     if (h->up && h->ended == 0) {
         host_turn(h);
