@@ -98,7 +98,7 @@ wait_until 60 "the load to begin" test -s "$DIR/out/12/history.jsonl"
 echo 'pause all' >&"$told"
 node_signal STOP n1
 printf 'heal\nend\n' >&"$told"
-quiet ctl -t 2s put two seconds || true
+expect 5 ctl -t 2s put two seconds # so long nothing can be written
 node_signal CONT n1
 wait_until 20 "the gap to be told" grep -q 'without a write' "$DIR/gap"
 grep -qE 'without a write +[0-9]{4,} ms' "$DIR/gap" || fail "two seconds are told as $(<"$DIR/gap")"
