@@ -119,9 +119,10 @@ dkv_err local_lock(const char *dir, uint64_t ms, struct lockfile *lock, struct b
     }
     dkv_err err = lockfile_take_directory(lock, dir, ms);
     if (err != DKV_OK) {
-        buf_put_text(why, "another cluster up or down is at work there");
+        buf_put_text(why, err == DKV_LOCKED ? "another cluster up or down is at work there"
+                                            : "the directory cannot be locked");
     }
-    return err;
+    return err == DKV_UNSUPPORTED ? DKV_IO : err;
 }
 
 /* The program to start: $DKVD, else dkvd beside this program, else the one in PATH. */

@@ -401,7 +401,9 @@ static int server_lock(struct server *s)
     }
     buf_printf(&path, "%s/LOCK", s->options->settings.data_dir);
     dkv_err err = lockfile_take_directory(&s->directory, s->options->settings.data_dir, LOCKFILE_WAIT_MS);
-    err = err == DKV_OK ? lockfile_take(&s->lock, buf_text(&path)) : err;
+    if (err != DKV_LOCKED) { /* where no directory can be locked, the file is all there is */
+        err = lockfile_take(&s->lock, buf_text(&path));
+    }
     buf_fini(&path);
     if (err == DKV_LOCKED) {
         log_error("event=start_failed reason=\"another dkvd uses the data directory %s\"",

@@ -91,15 +91,14 @@ dkv_err lockfile_take(struct lockfile *l, const char *path)
     return err;
 }
 
-/* Where a directory cannot be locked, its file is all there is. */
 static dkv_err lockfile_lock_directory(struct lockfile *l, const char *path, int how, uint64_t wait_ms)
 {
     *l = (struct lockfile){.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    for (uint64_t ms = 0; l->fd >= 0 && flock(l->fd, how | LOCK_NB) < 0 && errno == EWOULDBLOCK;
-         ms += LOCKFILE_POLL_MS) {
-        if (ms >= wait_ms) {
+    for (uint64_t ms = 0; l->fd < 0 || flock(l->fd, how | LOCK_NB) < 0; ms += LOCKFILE_POLL_MS) {
+        bool is_held = l->fd >= 0 && errno == EWOULDBLOCK;
+        if (!is_held || ms >= wait_ms) {
             lockfile_drop(l);
-            return DKV_LOCKED;
+            return is_held ? DKV_LOCKED : DKV_UNSUPPORTED;
         }
         usleep(LOCKFILE_POLL_MS * 1000);
     }
@@ -117,7 +116,8 @@ dkv_err lockfile_share(struct lockfile *l, const char *path)
     if (l->fd < 0 && errno == ENOENT) {
         char copy[PATH_MAX];
         snprintf(copy, sizeof copy, "%s", path);
-        return lockfile_lock_directory(l, dirname(copy), LOCK_SH, LOCKFILE_WAIT_MS);
+        dkv_err err = lockfile_lock_directory(l, dirname(copy), LOCK_SH, LOCKFILE_WAIT_MS);
+        return err == DKV_UNSUPPORTED ? DKV_OK : err; /* nobody can be shown to have it */
     }
     if (l->fd < 0) {
         return lockfile_error(path, errno);

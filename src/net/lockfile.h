@@ -20,7 +20,8 @@ struct lockfile {
 dkv_err lockfile_take(struct lockfile *l, const char *path) MUST_CHECK;
 
 /* The directory of such a file, to be taken before it: people remove what looks like a stale lock.
- * DKV_LOCKED: after wait_ms another process still has it, or shares it. Forked children hold it, too. */
+ * DKV_LOCKED: after wait_ms another process still has it, or shares it. Forked children hold it, too.
+ * DKV_UNSUPPORTED: it cannot be opened, or its file system locks no directories. */
 dkv_err lockfile_take_directory(struct lockfile *l, const char *path, uint64_t wait_ms) MUST_CHECK;
 
 /* For readers: nobody can take it until it is dropped, others may share it, and the file is not changed. One

@@ -86,6 +86,14 @@ START_TEST(a_killed_process_leaves_no_lock_behind)
 }
 END_TEST
 
+START_TEST(a_directory_that_cannot_be_locked_is_not_said_to_be)
+{
+    struct lockfile l;
+    ck_assert_int_eq(lockfile_take_directory(&l, path, 0), DKV_UNSUPPORTED);
+    ck_assert_int_lt(l.fd, 0);
+}
+END_TEST
+
 START_TEST(a_dropped_lock_can_be_taken)
 {
     struct lockfile l;
@@ -155,6 +163,7 @@ Suite *lockfile_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, a_second_process_is_refused_and_told_who_has_it);
     tcase_add_test(t, a_killed_process_leaves_no_lock_behind);
+    tcase_add_test(t, a_directory_that_cannot_be_locked_is_not_said_to_be);
     tcase_add_test(t, a_dropped_lock_can_be_taken);
     tcase_add_test(t, who_only_reads_is_refused_while_it_is_taken);
     tcase_add_test(t, who_only_reads_makes_no_file);
