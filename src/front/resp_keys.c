@@ -155,6 +155,7 @@ bool resp_dbsize_ask(struct resp_ask *a, const struct resp_out *out)
 {
     (void)out;
     a->ask.call.request = (struct request){.op = OP_STATUS};
+    a->ask.call.wants_leaders = true;
     return true;
 }
 

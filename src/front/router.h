@@ -41,6 +41,7 @@ struct router_call {
     router_cb cb;           /* in */
     enum proto proto;       /* in: of the door it came through, for the metrics */
     size_t message_bytes;   /* in: of the copy that is kept of it; 0: that has a bound elsewhere */
+    bool wants_leaders;     /* in: a status waits for a shard's leader as long as a read would */
 
     /* private */
     uint32_t from; /* the node that passed it on; 0: none did */

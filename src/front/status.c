@@ -424,13 +424,29 @@ static void survey_read(struct survey *s, const struct map *map, struct slice bo
     pack_doc_free(doc);
 }
 
+static bool survey_lacks_leader(const struct survey *s)
+{
+    uint32_t shards = node_map(router_node(s->call->router))->shard_count;
+    uint32_t shard = 1;
+    while (shard < shards && s->rows[shard].leads != 0) {
+        shard++;
+    }
+    return shard < shards;
+}
+
 static void survey_part_done(struct survey *s)
 {
-    if (--s->left == 0) {
-        survey_answer(s);
-        mem_free(s->rows);
-        mem_free(s);
+    struct router_call *call = s->call;
+    if (--s->left > 0) {
+        return;
     }
+    if (call->wants_leaders && router_now(call->router) < call->patience_ms && survey_lacks_leader(s)) {
+        router_wait(call);
+    } else {
+        survey_answer(s);
+    }
+    mem_free(s->rows);
+    mem_free(s);
 }
 
 static void survey_on_reply(struct forward *f, const struct reply *reply)

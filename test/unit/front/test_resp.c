@@ -586,6 +586,15 @@ START_TEST(keys_are_not_counted_without_a_leader_that_is_frozen)
 }
 END_TEST
 
+START_TEST(keys_are_counted_once_a_dead_leader_is_replaced)
+{
+    struct world *w = hall.world;
+    ASK("MSET a 1 b 2 c 3 d 4");
+    world_kill(w, world_leader(w, 1) != 1 ? world_leader(w, 1) : world_leader(w, 2), false);
+    ck_assert_str_eq(ASK("DBSIZE"), ":4");
+}
+END_TEST
+
 START_TEST(over_the_memory_limit_it_is_oom_and_deletes_go_on)
 {
     struct router *r = hall.world->hosts[1].router;
@@ -738,6 +747,7 @@ Suite *resp_suite(void)
     tcase_add_test(t, a_scan_sees_every_key_once_while_others_come_and_go);
     tcase_add_test(t, without_a_quorum_writes_are_refused_and_readonly_goes_on);
     tcase_add_test(t, keys_are_not_counted_without_a_leader_that_is_frozen);
+    tcase_add_test(t, keys_are_counted_once_a_dead_leader_is_replaced);
     tcase_add_test(t, over_the_memory_limit_it_is_oom_and_deletes_go_on);
     tcase_add_test(t, an_mset_that_only_some_shards_have_room_for_is_to_be_tried_again);
     tcase_add_test(t, a_person_is_answered_in_lines);
