@@ -178,7 +178,10 @@ static bool data_is_unfit(const struct ctl *ctl, struct slice s)
     }
     for (size_t i = 0; i < s.len; i++) {
         uint8_t c = s.data[i];
-        if ((c < ' ' && c != '\n' && c != '\t' && c != '\r') || c == 0x7f) {
+        uint8_t next = i + 1 < s.len ? s.data[i + 1] : 0;
+        bool lays_out = c == '\n' || c == '\t' || (c == '\r' && next == '\n'); /* alone it hides a line */
+        bool is_c1 = c == 0xc2 && next < 0xa0;                                 /* U+009B is as ESC [ */
+        if ((c < ' ' && !lays_out) || c == 0x7f || is_c1) {
             return true;
         }
     }

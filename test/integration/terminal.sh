@@ -31,6 +31,11 @@ if can_talk; then
         at_terminal "$words"
         [[ $CODE == 0 && $SAID == *'escape \x1b[2J'* ]] || fail "$words at a terminal: $CODE: ${SAID@Q}"
     done
+    printf 'hidden\rshown' | ctl put steers1 - >/dev/null
+    printf '\302\2332J' | ctl put steers2 - >/dev/null
+    printf 'two\r\nlines \302\240' | ctl put steers3 - >/dev/null
+    at_terminal 'scan steers'
+    [[ $SAID == *'hidden\x0dshown'*'\xc2\x9b2J'*$'two\r'* ]] || fail "controls at a terminal: ${SAID@Q}"
     at_terminal 'put text'
     [[ $CODE == 2 ]] || fail "a put without a value at a terminal: $CODE: $SAID"
     expect_out 'plain words' ctl get text
