@@ -256,8 +256,8 @@ static bool watch_collect(struct watch_part *part, const struct state *state)
     const struct events *events = state_events(state);
     struct watch_walk walk = {.part = part};
     part->err = DKV_OK;
-    if (events_begun(events) &&
-        !events_each(events, part->place.index, part->place.ordinal, watch_visit, &walk)) {
+    bool has_news = events_begun(events) && part->place.index <= state_index(state);
+    if (has_news && !events_each(events, part->place.index, part->place.ordinal, watch_visit, &walk)) {
         w->compacted = true;
     }
     if (!walk.stopped) {

@@ -4,8 +4,8 @@
 #ifndef DKV_STORE_RECORD_H
 #define DKV_STORE_RECORD_H
 
-#include "base/mem.h"
 #include "base/limits.h"
+#include "base/mem.h"
 #include "base/slice.h"
 #include "store/reclaim.h"
 
