@@ -40,7 +40,7 @@ struct disk_make {
 };
 
 struct disk_space {
-    uint64_t free;  /* bytes that this process may still write */
+    uint64_t free;  /* bytes that this process may still write to a new file */
     uint64_t total; /* of the file system */
 };
 

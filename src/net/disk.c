@@ -278,8 +278,9 @@ static int disk_statvfs(int dir, struct disk_space *out)
     if (fstatvfs(dir, &st) < 0) {
         return errno;
     }
+    bool lacks_inodes = st.f_files > 0 && st.f_favail == 0; /* some file systems do not count them */
     *out = (struct disk_space){
-        .free = (uint64_t)st.f_bavail * st.f_frsize,
+        .free = lacks_inodes ? 0 : (uint64_t)st.f_bavail * st.f_frsize,
         .total = (uint64_t)st.f_blocks * st.f_frsize,
     };
     return 0;

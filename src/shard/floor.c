@@ -6,10 +6,9 @@
 uint64_t floor_bytes(const struct floor_rule *rule, uint64_t total)
 {
     uint64_t part = total / 100 * rule->percent;
+    uint64_t least = total / 4 < FLOOR_PART_MIN ? total / 4 : FLOOR_PART_MIN;
     part = part < FLOOR_PART_MAX ? part : FLOOR_PART_MAX;
-    if (part > 0 && part < FLOOR_PART_MIN && total >= 4 * FLOOR_PART_MIN) {
-        part = FLOOR_PART_MIN;
-    }
+    part = part == 0 || part > least ? part : least;
     return part > rule->bytes ? part : rule->bytes;
 }
 

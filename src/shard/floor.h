@@ -19,7 +19,7 @@
 #define PACE_HOLD_MS     10000u
 
 /* --disk-floor: the larger of both; both 0: none. A part is no more than FLOOR_PART_MAX, and no less than
- * FLOOR_PART_MIN where the disk has four times that. */
+ * FLOOR_PART_MIN or a quarter of the disk, whichever is less: a smaller floor leaves deletes no way out. */
 struct floor_rule {
     uint64_t bytes;
     unsigned percent; /* of the file system */

@@ -263,7 +263,12 @@ void node_explain_disk(const struct node *n, struct buf *out)
         room_explain(n, out);
         break;
     case DISK_FULL:
-        if (d->level.below) {
+        if (d->level.below && d->free >= d->floor) {
+            buf_printf(out, "disk of node %s was below its floor a moment ago (--disk-floor)",
+                       n->identity.name);
+        } else if (d->level.below && d->free == 0) {
+            buf_printf(out, "disk of node %s below its floor: no byte or no inode is free", n->identity.name);
+        } else if (d->level.below) {
             buf_printf(out, "disk of node %s below its floor: %llu bytes free of %llu (--disk-floor)",
                        n->identity.name, (unsigned long long)d->free, (unsigned long long)d->floor);
         } else {
@@ -377,7 +382,13 @@ void node_disk_admit(const struct node *n, const struct replica *r, struct messa
 bool node_disk_lets_snapshot(const struct node *n, struct replica *r)
 {
     const struct node_disk *d = &n->health;
-    if (d->health != DISK_FULL || !disk_has_floor(n)) {
+    if (!disk_has_floor(n)) {
+        return true;
+    }
+    if (snapshots_least_room(n->snapshots, r) > d->files_free) {
+        return false; /* each attempt would fill the disk, and have puts refused */
+    }
+    if (d->health != DISK_FULL) {
         return true;
     }
     const struct state *state = replica_state(r);

@@ -99,10 +99,11 @@ bool node_disk_is_full_at(const struct node *n, uint32_t id);
  * What is left is a heartbeat that vouches for nothing behind prev; the leader sends them again. */
 void node_disk_admit(const struct node *n, const struct replica *r, struct message *m);
 
-/* May a snapshot of that replica be begun? On a full disk only if it fits, and a follower waits for it or it
- * leads to more room: the journal holds back more than it takes, and if it is larger than the last one, all
- * that are must fit. The journal lets go only when all are written; some would just take the room that
- * deletes need. Without a floor nobody knows what is free: it is tried. */
+/* May a snapshot of that replica be begun? Not with the room that was too little for the last attempt. On a
+ * full disk only if it fits, and a follower waits for it or it leads to more room: the journal holds back
+ * more than it takes, and if it is larger than the last one, all that are must fit. The journal lets go only
+ * when all are written; some would just take the room that deletes need. Without a floor nobody knows what is
+ * free: it is tried. */
 bool node_disk_lets_snapshot(const struct node *n, struct replica *r);
 
 /* Would a snapshot file of that size fit, by the last look? Without one it is tried. */

@@ -119,6 +119,10 @@ static void take_on_undone(struct snapshot_job *j)
 
 static void take_undo(struct snapshots *s, struct take *t)
 {
+    if (t->err == DKV_NO_SPACE) {
+        s->marked[t->id.group].outgrew = t->file.bytes;
+        s->marked[t->id.group].outgrew_memory = t->state_bytes;
+    }
     if (t->err != DKV_OK) {
         s->stats.failed++;
         log_warn("event=snapshot_failed shard=%u index=%llu err=\"%s\"", t->id.group,

@@ -445,7 +445,11 @@ static void snapshots_take_asked(struct snapshots *s, bool many, uint64_t now_ms
         }
         s->asked[group] = 0;
         s->asked_n--;
-        (void)snapshots_try(s, group, pace, now_ms);
+        struct replica *r = node_replica(s->node, group);
+        if (!snapshots_try(s, group, pace, now_ms) && r != NULL && !node_disk_lets_snapshot(s->node, r) &&
+            log_is_due(&s->no_room_ms, now_ms)) {
+            log_warn("event=snapshot_no_room shard=%u", group);
+        }
     }
 }
 
@@ -634,9 +638,13 @@ static void snapshots_shrink(struct snapshots *s, uint64_t now_ms)
     }
 }
 
-/* The first that has a reason. */
+/* The first that has a reason. Those that make room come before those that take it. */
 static void snapshots_look(struct snapshots *s, uint64_t now_ms)
 {
+    snapshots_shrink(s, now_ms);
+    if (!take_is_idle(s)) {
+        return;
+    }
     if (s->asked_n > 0) {
         snapshots_take_asked(s, false, now_ms);
     } else {
@@ -644,9 +652,6 @@ static void snapshots_look(struct snapshots *s, uint64_t now_ms)
     }
     if (take_is_idle(s)) {
         snapshots_take_longest(s, now_ms);
-    }
-    if (take_is_idle(s)) {
-        snapshots_shrink(s, now_ms);
     }
 }
 
@@ -685,6 +690,13 @@ uint64_t snapshots_growth(const struct snapshots *s, struct replica *r)
     uint64_t now = image_memory(replica_image(r));
     uint64_t then = s->marked[replica_shard(r)].memory;
     return now > then ? now - then : 0;
+}
+
+uint64_t snapshots_least_room(const struct snapshots *s, struct replica *r)
+{
+    const struct snapshot_marked *m = &s->marked[replica_shard(r)];
+    bool has_shrunk = m->outgrew > 0 && image_memory(replica_image(r)) < m->outgrew_memory / 4 * 3;
+    return has_shrunk ? 0 : m->outgrew / 4 * 5;
 }
 
 const struct snapshots_stats *snapshots_stats(const struct snapshots *s)

@@ -21,9 +21,11 @@ struct snapshot_job {
 struct snapshot_marked {
     struct snapfile_id id;
     struct snapshot_words words;
-    uint64_t memory; /* image_memory() when it was taken, loaded or installed */
-    uint64_t given;  /* a bit for each node, by its number modulo 64, that was sent its last piece */
-    bool suspect;    /* it could not be read, or was asked for again: it may be written once more */
+    uint64_t memory;         /* image_memory() when it was taken, loaded or installed */
+    uint64_t given;          /* a bit for each node, by its number modulo 64, that was sent its last piece */
+    bool suspect;            /* it could not be read, or was asked for again: it may be written once more */
+    uint64_t outgrew;        /* the next one found the disk full after so many bytes; 0: it did not, */
+    uint64_t outgrew_memory; /* and image_memory() was this */
 };
 
 /* ---- taking (snapshot_take.c) ------------------------------------------------------------------------- */
@@ -182,7 +184,7 @@ struct snapshots {
     uint64_t look_ms;     /* no take begins before */
     uint64_t retry_ms;    /* the last pause after a failure; 0: the last attempt did not fail */
     uint64_t retry_at_ms; /* its end: nothing is fetched before */
-    uint64_t no_room_ms;  /* when the log said last that an offer does not fit */
+    uint64_t no_room_ms;  /* when the log said last that one does not fit */
     uint64_t early_ms;    /* since when one is taken because the memory is nearly full; 0: none is, */
     uint64_t rested_ms;   /* and the next such one not before */
     uint64_t buried;      /* memory of states on their way to be freed, also of orphans of takes */

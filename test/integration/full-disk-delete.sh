@@ -5,7 +5,6 @@ source "$(dirname "$0")/../lib/cluster.sh"
 source "$(dirname "$0")/../lib/disk.sh"
 own_world "$@"
 NODES=1 REPLICAS=1 SHARDS=2
-NODE_FLAGS=(--disk-floor 50M)
 cluster_init "$@"
 cluster_plan
 disk_begin 250M
@@ -26,6 +25,14 @@ say "and make room"
 put_is_taken() { ctl -t 1s put after "@$DIR/value" >/dev/null 2>&1; }
 timed wait_until 20 "puts to be taken again" put_is_taken
 say "after $TOOK ms"
+wait_until 20 "a healthy node" quiet ctl health
+
+say "a disk without inodes is full, too"
+mkdir "$DIR/n1/many"
+(cd "$DIR/n1/many" && seq "$(df --output=iavail . | tail -n 1)" | xargs touch)
+lacks_inodes() { [[ $(ctl health 2>&1) == *'no inode is free'* ]]; }
+wait_until 10 "health to say so" lacks_inodes
+rm -r "$DIR/n1/many"
 wait_until 20 "a healthy node" quiet ctl health
 nodes_are_alive
 node_stop n1

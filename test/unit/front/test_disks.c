@@ -2,6 +2,7 @@
 #include "base/rng.h"
 #include "proto/pack.h"
 #include "shard/node_internal.h"
+#include "shard/snapshots.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 #include "wal/journal.h"
@@ -347,6 +348,28 @@ START_TEST(the_only_snapshot_that_has_to_be_written_needs_room_but_once)
     node_snapshot_all(world->hosts[1].node);
     pass_ms(world, 5000);
     ck_assert_uint_gt(world_disk_usage(files).bytes, before + 400000);
+}
+END_TEST
+
+START_TEST(a_snapshot_that_filled_the_disk_is_not_tried_again_until_there_is_more_room)
+{
+    struct asked a;
+    begin_growing(1, 1, 2);
+    put_noise(world, 1, 100, 4000);
+    struct memdisk *files = world->hosts[1].files;
+    struct node *n = world->hosts[1].node;
+    memdisk_limit(files, world_disk_usage(files).bytes + 500000); /* above the floor */
+    pass_ms(world, 2000);
+    node_snapshot_all(n);
+    pass_ms(world, 20000);
+    ck_assert_uint_eq(snapshots_stats(n->snapshots)->failed, 1);
+    ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+    uint64_t before = world_disk_usage(files).bytes;
+    memdisk_limit(files, before + 2000000);
+    pass_ms(world, 2000);
+    node_snapshot_all(n);
+    pass_ms(world, 2000);
+    ck_assert_uint_gt(world_disk_usage(files).bytes, before + 500000);
 }
 END_TEST
 
@@ -773,6 +796,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, leaders_stay_and_refuse_where_every_disk_is_full);
     tcase_add_test(t, a_leader_with_room_leaves_its_full_followers_room_for_deletes);
     tcase_add_test(t, the_only_snapshot_that_has_to_be_written_needs_room_but_once);
+    tcase_add_test(t, a_snapshot_that_filled_the_disk_is_not_tried_again_until_there_is_more_room);
     tcase_add_test(t, snapshots_that_cannot_all_be_written_leave_the_room_to_deletes);
     tcase_add_test(t, a_follower_without_room_goes_on_voting_and_catches_up_when_it_has_room);
     tcase_add_test(t, session_reads_do_not_wait_for_a_follower_that_is_known_to_be_far_behind);
