@@ -117,6 +117,8 @@ static bool health_ask_shard(struct health *h, const struct shard_view *v)
     struct buf reason = {0};
     if (v->leader.len == 0) {
         buf_printf(&reason, "shard %" PRIu64 " has no leader", v->id);
+    } else if (!v->leads) {
+        buf_printf(&reason, "the leader of shard %" PRIu64 " does not answer, or cannot commit", v->id);
     } else if (v->undecided) {
         buf_printf(&reason, "the states of shard %" PRIu64 "'s replicas differ, and no majority is equal",
                    v->id);

@@ -36,7 +36,7 @@ static void status_state(struct table *t, const struct shard_view *v)
         }
     }
     if (state.len == 0) {
-        buf_put_text(&state, v->undecided ? "undecided" : v->leader.len == 0 ? "leaderless" : "ok");
+        buf_put_text(&state, v->undecided ? "undecided" : v->leads ? "ok" : "leaderless");
     }
     table_put(t, buf_slice(&state));
     buf_fini(&state);

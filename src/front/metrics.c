@@ -240,11 +240,14 @@ static void metrics_followers(struct page *p)
         struct replica *r = node_replica_at(p->node, i);
         if (r != NULL && replica_status(r)->role == ROLE_LEADER) {
             metrics_lag_of(p, r);
+            without += !replica_status(r)->ready;
         }
         without += r != NULL && replica_status(r)->leader == 0;
     }
-    page_single(p, "dkv_shards_without_leader", "gauge",
-                "Shards with a replica here that knows no leader, the meta group among them.", without);
+    page_single(
+        p, "dkv_shards_without_leader", "gauge",
+        "Shards with a replica here that knows no leader or leads without a commit, the meta group too.",
+        without);
 }
 
 /* ---- the node ----------------------------------------------------------------------------------------- */

@@ -73,6 +73,7 @@ static bool shard_view_read(const struct pack_value *v, struct shard_view *out)
     if (!pack_get_bytes(pack_find(v, "leader"), &out->leader)) {
         out->leader = (struct slice){0};
     }
+    out->leads = pack_find_u64(v, "leads") != 0;
     out->term = pack_find_u64(v, "term");
     out->commit = pack_find_u64(v, "commit");
     out->applied = pack_find_u64(v, "applied");

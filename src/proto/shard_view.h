@@ -28,6 +28,7 @@ struct shard_check {
 struct shard_view {
     uint64_t id;
     struct slice leader; /* empty: none, or not known */
+    bool leads;          /* it has answered itself, and has committed in its term */
     uint64_t term;
     uint64_t commit;
     uint64_t applied;
