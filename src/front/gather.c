@@ -42,7 +42,7 @@ static void gather_ask(struct gather *g, struct part *part)
     router_submit(g->call->router, &part->call);
 }
 
-static void gather_finish(struct gather *g)
+static void gather_answer(struct gather *g)
 {
     struct reply reply = {.repeated = g->repeated};
     g->rules->finish(g->ctx, &reply);
@@ -53,6 +53,18 @@ static void gather_finish(struct gather *g)
         };
     }
     router_answer(g->call, &reply);
+}
+
+/* A part that was just young enough is too old a moment later; asked again, its replica will make sure. */
+static void gather_finish(struct gather *g)
+{
+    struct router_call *call = g->call;
+    if (promise_is_too_old(call) && router_now(call->router) < call->patience_ms) {
+        call->promise.made = false;
+        router_wait(call);
+    } else {
+        gather_answer(g);
+    }
     g->rules->release(g->ctx);
     for (uint32_t i = 0; i < GATHER_PARTS_MAX; i++) {
         buf_fini(&g->parts[i].keep);

@@ -2,7 +2,8 @@
  *
  * A part goes through the router like any call: served here or passed on, tried again when leaders change, at
  * an end by the deadline of the whole. At most GATHER_PARTS_MAX are on their way at once, so what their
- * answers take does not grow with the number of shards, and later ones may be asked for less. */
+ * answers take does not grow with the number of shards, and later ones may be asked for less. A read whose
+ * first parts have become older than it asked for is routed anew, as long as its patience lasts. */
 #ifndef DKV_FRONT_GATHER_H
 #define DKV_FRONT_GATHER_H
 
@@ -22,7 +23,7 @@ struct gather_rules {
     /* All that were asked have answered: fill in err, detail and value. */
     void (*finish)(void *ctx, struct reply *reply);
 
-    /* The call was answered. */
+    /* The call was answered, or begins anew. */
     void (*release)(void *ctx);
 };
 

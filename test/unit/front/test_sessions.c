@@ -330,12 +330,14 @@ START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
         node = map_replica_on(first, i) != NULL && map_replica_on(second, i) == NULL ? i : node;
     }
     ck_assert_uint_ne(node, 0);
-    for (uint64_t max_ms = 0; max_ms <= 100; max_ms += 100) {
+    enum { UNBOUNDED, BOUNDED, HURRIED }; /* the last has no time to read anew */
+    for (int how = UNBOUNDED; how <= HURRIED; how++) {
         struct request any = page(READ_STALE);
         struct asked a;
         any.max_stale_ms = 100;
         ask(w, node, &any, &a); /* now all have an age to tell */
-        any.max_stale_ms = max_ms;
+        any.max_stale_ms = how == UNBOUNDED ? 0 : 100;
+        any.timeout_ms = how == HURRIED ? 400 : 0;
         for (uint32_t i = 1; i <= 5; i++) {
             w->hosts[i].pause_until = i == node ? 0 : w->now_ms + 150;
         }
@@ -345,9 +347,10 @@ START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
         ck_assert(!late.done);
         pass_ms(w, 1000);
         ck_assert(late.done);
-        ck_assert_int_eq(late.reply.err, max_ms == 0 ? DKV_OK : DKV_UNAVAILABLE);
-        ck_assert(max_ms != 0 || (late.reply.has_bound && late.reply.stale_ms >= 150));
-        ck_assert(max_ms == 0 || strstr(late.detail, "grew too old") != NULL);
+        ck_assert_int_eq(late.reply.err, how == HURRIED ? DKV_UNAVAILABLE : DKV_OK);
+        ck_assert(how != UNBOUNDED || (late.reply.has_bound && late.reply.stale_ms >= 150));
+        ck_assert(how != BOUNDED || (late.reply.has_bound && late.reply.stale_ms <= 100));
+        ck_assert(how != HURRIED || strstr(late.detail, "grew too old") != NULL);
     }
     world_free(w);
 }
@@ -379,12 +382,9 @@ START_TEST(what_the_first_shard_answered_is_not_young_any_more_when_the_last_one
     }
     uint64_t begun = r.w->now_ms;
     ask(r.w, node, &any, &r.a);
-    ck_assert_int_eq(r.a.reply.err, DKV_UNAVAILABLE);
-    ck_assert_msg(strstr(r.a.detail, "grew too old") != NULL, "%s", r.a.detail);
-    ck_assert_uint_le(r.w->now_ms - begun, 150);
-    ask(r.w, node, &any, &r.a);
-    ck_assert_int_eq(r.a.reply.err, DKV_OK);
+    ck_assert_msg(r.a.reply.err == DKV_OK, "%s", r.a.detail);
     ck_assert_uint_le(r.a.reply.stale_ms, 150);
+    ck_assert_uint_le(r.w->now_ms - begun, 150);
     world_free(r.w);
 }
 END_TEST
