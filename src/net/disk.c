@@ -271,6 +271,17 @@ static int disk_rename_made(const struct net_disk *d, const struct disk_make *re
     return 0;
 }
 
+/* Some file systems always say that they have no inode left. */
+static bool disk_takes_no_file(int dir)
+{
+    int fd = openat(dir, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return errno == ENOSPC;
+    }
+    close(fd);
+    return false;
+}
+
 /* What the file system has, or the errno. */
 static int disk_statvfs(int dir, struct disk_space *out)
 {
@@ -278,7 +289,7 @@ static int disk_statvfs(int dir, struct disk_space *out)
     if (fstatvfs(dir, &st) < 0) {
         return errno;
     }
-    bool lacks_inodes = st.f_files > 0 && st.f_favail == 0; /* some file systems do not count them */
+    bool lacks_inodes = st.f_files > 0 && st.f_favail == 0 && disk_takes_no_file(dir);
     *out = (struct disk_space){
         .free = lacks_inodes ? 0 : (uint64_t)st.f_bavail * st.f_frsize,
         .total = (uint64_t)st.f_blocks * st.f_frsize,

@@ -5,7 +5,7 @@ source "$(dirname "$0")/../lib/cluster.sh"
 source "$(dirname "$0")/../lib/disk.sh"
 own_world "$@"
 SHARDS=4
-NODE_FLAGS=(--disk-floor 10% --snapshot-bytes 16M)
+NODE_FLAGS=(--disk-floor 9M --snapshot-bytes 16M)
 cluster_init "$@"
 cluster_plan
 disk_begin 100M
