@@ -330,14 +330,13 @@ START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
         node = map_replica_on(first, i) != NULL && map_replica_on(second, i) == NULL ? i : node;
     }
     ck_assert_uint_ne(node, 0);
-    enum { UNBOUNDED, BOUNDED, HURRIED }; /* the last has no time to read anew */
-    for (int how = UNBOUNDED; how <= HURRIED; how++) {
+    enum { UNBOUNDED, BOUNDED, TOO_SLOW }; /* the last has no patience left to read anew */
+    for (int how = UNBOUNDED; how <= TOO_SLOW; how++) {
         struct request any = page(READ_STALE);
         struct asked a;
         any.max_stale_ms = 100;
         ask(w, node, &any, &a); /* now all have an age to tell */
         any.max_stale_ms = how == UNBOUNDED ? 0 : 100;
-        any.timeout_ms = how == HURRIED ? 400 : 0;
         for (uint32_t i = 1; i <= 5; i++) {
             w->hosts[i].pause_until = i == node ? 0 : w->now_ms + 150;
         }
@@ -345,12 +344,13 @@ START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
         router_submit(w->hosts[node].router, &late.call);
         pass_ms(w, 100);
         ck_assert(!late.done);
+        late.call.patience_ms = how == TOO_SLOW ? 0 : late.call.patience_ms;
         pass_ms(w, 1000);
         ck_assert(late.done);
-        ck_assert_int_eq(late.reply.err, how == HURRIED ? DKV_UNAVAILABLE : DKV_OK);
+        ck_assert_int_eq(late.reply.err, how == TOO_SLOW ? DKV_UNAVAILABLE : DKV_OK);
         ck_assert(how != UNBOUNDED || (late.reply.has_bound && late.reply.stale_ms >= 150));
         ck_assert(how != BOUNDED || (late.reply.has_bound && late.reply.stale_ms <= 100));
-        ck_assert(how != HURRIED || strstr(late.detail, "grew too old") != NULL);
+        ck_assert(how != TOO_SLOW || strstr(late.detail, "grew too old") != NULL);
     }
     world_free(w);
 }
