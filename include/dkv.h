@@ -20,10 +20,12 @@
  * shard. When a connection breaks, a node hangs for a third of the timeout, or a shard has no leader, it asks
  * again, there or elsewhere, until the timeout is over. A write keeps its identity meanwhile, so that it is
  * applied once however often it was sent. A call takes at most its timeout, and then it is known whether the
- * write happened, or the error is DKV_UNKNOWN.
+ * write happened, or the error is DKV_UNKNOWN. It keeps to the cluster that it has met first: for one that was
+ * recovered or founded anew, open a new client.
  *
  * Threads. A client that was opened without a loop may be used by any number of threads at once; they share
- * its connections, and it has no thread of its own. One on a loop belongs to the thread that runs the loop.
+ * its connections, and it has no thread of its own: calls leave and go on only while somebody waits. One on a
+ * loop belongs to the thread that runs the loop. Host names are resolved by threads of libuv's pool.
  *
  * fork(). A client stays with the process that opened it. In a child its calls end with DKV_CANCELED and
  * dkv_close() does nothing; the child opens one of its own.
@@ -31,10 +33,10 @@
  * Memory. Without any left, calls end with DKV_NO_MEMORY. Signals: none is raised, SIGPIPE neither. A client
  * has at most 1,024 requests or 8 MiB of them on the way; the other calls wait.
  *
- * Options. Structs that you fill in may be zero, or NULL instead, for what is usual; begin with "= {0}" or a
- * designated initializer. reserved is for later versions and has to be zero: a library that is too old for
- * what you ask refuses it (DKV_BAD_REQUEST) instead of passing over it, and no struct ever changes its size.
- * Structs that the library fills in may get more fields at their end. */
+ * Options. Structs that you fill in may be zero, or NULL instead, for what is usual; begin with "= {0}", in
+ * C++ "= {}", or a designated initializer. reserved is for later versions and has to be zero: a library that
+ * is too old for what you ask refuses it (DKV_BAD_REQUEST) instead of passing over it, and no struct ever
+ * changes its size. Structs that the library fills in may get more fields at their end. */
 #ifndef DKV_DKV_H
 #define DKV_DKV_H
 
@@ -121,7 +123,8 @@ void dkv_close(struct dkv *db);
  * always enough. DKV_TOO_LARGE: size is not; DKV_BAD_REQUEST: the client keeps no session. */
 dkv_err dkv_session(struct dkv *db, char *text, size_t size);
 
-/* Take over what another one has seen. DKV_BAD_REQUEST: that is no session, or the client keeps none. */
+/* Take over what another one has seen. DKV_BAD_REQUEST: that is no session, or of another cluster than what
+ * the client has seen so far, or the client keeps none. */
 dkv_err dkv_join_session(struct dkv *db, const char *text);
 
 /* ---- replies ------------------------------------------------------------------------------------------ */

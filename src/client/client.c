@@ -204,16 +204,12 @@ static void client_leave_home(struct client_core *core, const struct client_conn
     }
 }
 
-/* It hangs: it gets no new calls. False: there is no other. */
-static bool client_leave(struct client_core *core, struct client_conn *conn, uint64_t now_ms)
+/* It hangs: it gets no new calls. The only endpoint is dialed anew: it may be the connection that is dead. */
+static void client_leave(struct client_core *core, struct client_conn *conn, uint64_t now_ms)
 {
-    if (core->endpoint_count < 2) {
-        return false;
-    }
     client_leave_home(core, conn, now_ms);
     pool_shun(core, conn, now_ms);
     pool_move(conn, CONN_LEAVING);
-    return true;
 }
 
 /* It was no help. It stays when its node may lead other shards; else it goes when it owes no more answers,
@@ -344,6 +340,11 @@ void client_core_on_bytes(struct client_core *core, unsigned conn_no, struct sli
     if (conn->state == CONN_NONE) {
         return; /* what came before was rubbish, and more of it was in the socket already */
     }
+    if (conn->state == CONN_GREETING && now_ms > conn->heard_ms + CLIENT_PATIENCE_MAX_MS) {
+        /* It may have lain here while nobody ran the loop: the time that it tells would be far behind. */
+        client_lost(core, conn, "its greeting came too late", now_ms);
+        return;
+    }
     conn->heard_ms = now_ms;
     bool kept = conn->in.len > 0;
     if (kept) {
@@ -394,7 +395,8 @@ static void client_note_silence(struct client_core *core, const struct client_ca
     client_note(core, conn, slice_str("no answer in time"), false);
     bool hangs = conn->state == CONN_UP && now_ms >= conn->heard_ms + CLIENT_PATIENCE_MIN_MS &&
                  conn->heard_ms <= call->sent_ms;
-    if (hangs && client_leave(core, conn, now_ms)) {
+    if (hangs) {
+        client_leave(core, conn, now_ms);
         client_move(core, &conn->inflight, now_ms);
     }
 }
@@ -453,12 +455,10 @@ static void client_watch(struct client_core *core, struct client_conn *conn, uin
     case CONN_UP:
         if (impatient && !list_empty(&conn->inflight)) {
             client_note(core, conn, slice_str("does not answer"), false);
-            conn->heard_ms = now_ms; /* asked again later when it cannot be left */
-            if (client_leave(core, conn, now_ms)) {
-                client_note_hang(conn);
-                /* What hangs is better asked elsewhere; a write without identity has to be waited for. */
-                client_move(core, &conn->inflight, now_ms);
-            }
+            client_leave(core, conn, now_ms);
+            client_note_hang(conn);
+            /* What hangs is better asked elsewhere; a write without identity has to be waited for. */
+            client_move(core, &conn->inflight, now_ms);
         }
         break;
     case CONN_LEAVING:

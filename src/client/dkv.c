@@ -170,6 +170,7 @@ dkv_err dkv_join_session(struct dkv *db, const char *text)
     err = !buf_ok(&bytes) ? DKV_NO_MEMORY : err == DKV_OK ? token_decode(buf_slice(&bytes), &seen) : err;
     if (err == DKV_OK) {
         dkv_enter(db);
+        err = token_is_foreign(&db->session, seen.cluster) ? DKV_BAD_REQUEST : DKV_OK;
         token_merge(&db->session, &seen);
         dkv_leave(db);
     }
@@ -338,6 +339,9 @@ dkv_err dkv_then(struct dkv_call *call, dkv_reply_cb then, void *ctx)
 {
     if (call == NULL) {
         return DKV_NO_MEMORY;
+    }
+    if (!call->stillborn && !dkv_is_ours(call->db)) { /* it was begun by the parent */
+        call_refuse(call, child);
     }
     if (call->stillborn) {
         dkv_err err = call->reply.error;

@@ -15,6 +15,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#define CREW_DESCRIPTORS 12u /* 0 to 2, up to seven of libuv, one to wake, and a first connection */
+
 struct crew {
     pthread_mutex_t lock;
     uv_loop_t loop;
@@ -26,14 +28,34 @@ struct crew {
     struct link sleeping;
 };
 
+/* libuv ends the process if there are too few descriptors for its first loop, or if one that it closes is 0, 1
+ * or 2. So it is tried first whether there are enough, and those three are occupied meanwhile. */
+static bool crew_make_loop(struct crew *c)
+{
+    int held[CREW_DESCRIPTORS];
+    size_t n = 0;
+    while (n < CREW_DESCRIPTORS && (held[n] = eventfd(0, EFD_CLOEXEC)) >= 0) {
+        n++;
+    }
+    bool is_enough = n == CREW_DESCRIPTORS;
+    while (n > 0 && held[n - 1] > STDERR_FILENO) {
+        close(held[--n]);
+    }
+    c->wake = is_enough ? eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC) : -1;
+    bool made = c->wake >= 0 && uv_loop_init(&c->loop) == 0;
+    while (n > 0) {
+        close(held[--n]);
+    }
+    return made;
+}
+
 struct crew *crew_new(const struct client_config *config)
 {
     struct crew *c = mem_zalloc(1, sizeof *c);
     if (c == NULL) {
         return NULL;
     }
-    c->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    if (c->wake < 0 || uv_loop_init(&c->loop) != 0) {
+    if (!crew_make_loop(c)) {
         goto fail;
     }
     c->client = client_uv_new(&c->loop, config);
@@ -133,6 +155,7 @@ static void crew_sleep(struct crew *c, struct crew_wait *w)
 void crew_wait(struct crew *c, struct crew_wait *w)
 {
     if (!w->done) {
+        c->client->was_away = c->client->was_away || c->polling == NULL; /* answers count before deadlines */
         crew_turn(c);
     }
     while (!w->done) {

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -170,11 +171,23 @@ void socket_catch_up(struct client_socket *s)
 
 /* ---- its beginning ------------------------------------------------------------------------------------ */
 
+/* Not as 0, 1 or 2: what a program without standard output prints would go to the node. */
+static int socket_make(int family)
+{
+    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0 || fd > STDERR_FILENO) {
+        return fd;
+    }
+    int moved = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    close(fd); /* it succeeds, and leaves errno alone */
+    return moved;
+}
+
 /* Returns 0, or an error of libuv, and then there is no socket. */
 static int socket_connect(struct client_socket *s, const struct sockaddr *to, socklen_t len)
 {
     static const int on = 1;
-    int fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = socket_make(to->sa_family);
     if (fd < 0) {
         return uv_translate_sys_error(errno);
     }

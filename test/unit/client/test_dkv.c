@@ -10,6 +10,7 @@
 #include <check.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
@@ -256,6 +257,7 @@ START_TEST(a_session_goes_from_one_client_to_another)
     ck_assert_str_eq(later, text);
     struct dkv *stray = dkv_at(&a, &options);
     ck_assert_int_eq(dkv_join_session(stray, "AQIBBwcBBQA"), DKV_OK); /* of another cluster: it gives way */
+    ck_assert_int_eq(dkv_join_session(stray, text), DKV_BAD_REQUEST); /* not yet, and that is said */
     dkv_free(dkv_wait(begin_put(stray)));
     ck_assert_int_eq(dkv_session(stray, later, sizeof later), DKV_OK);
     ck_assert_str_eq(later, text);
@@ -579,12 +581,13 @@ START_TEST(a_child_process_has_no_part_in_its_parents_client)
     struct dkv *db = dkv_at(&a, &(struct dkv_options){.session = true});
     dkv_free(dkv_wait(begin_put(db)));
     struct dkv_call *begun = begin_get(db);
+    struct dkv_call *unwanted = begin_get(db);
     pid_t child = fork();
     if (child == 0) {
         char text[DKV_SESSION_BYTES];
         struct dkv *own = NULL;
         const struct dkv_reply *r = dkv_wait(begun);
-        bool good = r->error == DKV_CANCELED;
+        bool good = r->error == DKV_CANCELED && dkv_then(unwanted, NULL, NULL) == DKV_CANCELED;
         dkv_free(r);
         r = dkv_wait(begin_put(db));
         good = good && r->error == DKV_CANCELED && dkv_session(db, text, sizeof text) == DKV_BAD_REQUEST;
@@ -598,6 +601,7 @@ START_TEST(a_child_process_has_no_part_in_its_parents_client)
     int status = 1;
     ck_assert_int_eq(waitpid(child, &status, 0), child);
     ck_assert_int_eq(status, 0);
+    ck_assert_int_eq(dkv_then(unwanted, NULL, NULL), DKV_OK);
     const struct dkv_reply *r = dkv_wait(begun);
     ck_assert_int_eq(r->error, DKV_OK);
     dkv_free(r);
@@ -606,6 +610,34 @@ START_TEST(a_child_process_has_no_part_in_its_parents_client)
     ck_assert_uint_eq(r->attempts, 1);
     dkv_free(r);
     dkv_close(db);
+    answerer_stop(&a);
+}
+END_TEST
+
+/* With few to spare, and with those of standard input and output among the free ones. */
+START_TEST(no_lack_of_descriptors_ends_the_program)
+{
+    struct answerer a;
+    answerer_start(&a, ANSWERER_HONEST);
+    pid_t child = fork();
+    if (child == 0) {
+        struct dkv *db = NULL;
+        struct rlimit limit;
+        dkv_err err = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? DKV_NO_MEMORY : DKV_UNKNOWN;
+        close(STDIN_FILENO);
+        close(STDOUT_FILENO);
+        for (limit.rlim_cur = 3; err == DKV_NO_MEMORY && setrlimit(RLIMIT_NOFILE, &limit) == 0;
+             limit.rlim_cur++) {
+            err = dkv_open(&db, a.endpoint, NULL);
+        }
+        bool good =
+            err == DKV_OK && dkv_wait(begin_put(db))->error == DKV_OK && dup(STDERR_FILENO) == STDIN_FILENO;
+        dkv_close(db);
+        _exit(good ? 0 : 1);
+    }
+    int status = 1;
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    ck_assert_int_eq(status, 0);
     answerer_stop(&a);
 }
 END_TEST
@@ -723,6 +755,7 @@ Suite *dkv_threads_suite(void)
     tcase_add_test(t, closing_ends_what_others_wait_for);
     tcase_add_test(t, a_deadline_comes_in_time_whoever_polls);
     tcase_add_test(t, a_child_process_has_no_part_in_its_parents_client);
+    tcase_add_test(t, no_lack_of_descriptors_ends_the_program);
     suite_add_tcase(s, t);
     return s;
 }

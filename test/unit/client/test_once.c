@@ -108,6 +108,7 @@ START_TEST(a_call_that_ended_without_an_answer_is_never_asked_again)
     rig_pass(&r, 100);
     ck_assert_int_eq(first.err, DKV_UNKNOWN);
     probe_put(&r, &second, 0);
+    rig_come_up(&r); /* the mute connection was left */
     rig_tick(&r);
     ck_assert_uint_eq(r.last.write.sequence, 2);
     ck_assert_uint_eq(r.last.write.lowest_unanswered, 2);
@@ -218,6 +219,42 @@ START_TEST(until_is_by_the_clock_of_the_node_asked_and_new_for_each_copy)
     rig_come_up(&r);
     ck_assert(rig_until_request(&r));
     ck_assert_uint_eq(r.last.until, rig_node_ms(&r) + WRITE_LIFE_MS);
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(the_time_of_a_greeting_that_lay_unread_is_not_believed)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, RIG_ENDPOINTS);
+    probe_put(&r, &p, TIMEOUT_MS_MAX);
+    ck_assert(rig_until_dial(&r));
+    rig_connect(&r, r.last_dialed);
+    r.now_ms += WRITE_LIFE_MS / 2; /* nobody runs the loop */
+    rig_greet(&r, r.last_dialed, RIG_CLUSTER);
+    rig_tick(&r);
+    ck_assert_uint_eq(r.requests, 0);
+    rig_come_up(&r);
+    ck_assert(rig_until_request(&r));
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(the_only_endpoint_is_dialed_again_when_its_connection_is_mute)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, 1);
+    probe_put(&r, &p, 0);
+    for (int copy = 0; copy < 2; copy++) {
+        rig_come_up(&r);
+        ck_assert(rig_until_request(&r));
+        ck_assert_uint_eq(r.last.write.sequence, 1);
+    }
+    rig_answer(&r, &r.last, DKV_OK);
+    ck_assert_uint_eq(p.fired, 1);
+    ck_assert_int_eq(p.err, DKV_OK);
     rig_fini(&r);
 }
 END_TEST
@@ -467,6 +504,8 @@ Suite *once_suite(void)
     tcase_add_test(t, a_request_that_brings_an_identity_keeps_it);
     tcase_add_test(t, a_write_refused_by_every_node_until_the_deadline_is_unavailable);
     tcase_add_test(t, until_is_by_the_clock_of_the_node_asked_and_new_for_each_copy);
+    tcase_add_test(t, the_time_of_a_greeting_that_lay_unread_is_not_believed);
+    tcase_add_test(t, the_only_endpoint_is_dialed_again_when_its_connection_is_mute);
     tcase_add_test(t, too_late_is_repeated_when_the_time_was_over);
     tcase_add_loop_test(t, no_key_of_an_mput_in_doubt_is_said_not_to_be_applied, 0, 2);
     tcase_add_test(t, a_refusal_that_the_shard_remembers_ends_the_doubt);
