@@ -14,8 +14,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define POLL_MS_MAX 1500u /* below the time after which a client takes its endpoint for dead */
-#define AGAIN_MS    200u
+#define POLL_MS_MAX   1500u /* below the time after which a client takes its endpoint for dead */
+#define TELL_AGAIN_US 60000000u
+#define AGAIN_MS      200u
 
 struct watching {
     struct ctl *ctl;
@@ -25,8 +26,8 @@ struct watching {
     char **argv;           /* of the command to run; NULL: events are printed */
     struct child *running; /* that command; NULL: none is */
     struct pack_doc *doc;
-    bool started; /* a node has answered */
-    bool told;    /* that no node answers */
+    bool started;            /* a node has answered */
+    uint64_t quiet_until_us; /* then it is said again why no node answers */
     struct client_call call;
     struct reply reply;
     struct buf keep; /* of reply */
@@ -197,7 +198,7 @@ static int watch_lost_output(struct watching *w)
 static void watch_take(struct watching *w)
 {
     w->started = true;
-    w->told = false;
+    w->quiet_until_us = 0;
     if (watched_each(w->doc, w->reply.value, watch_take_event, w) != DKV_OK) {
         out_error("watch: the answer makes no sense");
         w->code = err_exit_code(DKV_MALFORMED);
@@ -226,9 +227,12 @@ static void watch_missed(struct watching *w)
         w->code = out_failed("watch", &w->reply);
         return;
     }
-    if (!w->told) {
-        w->told = true;
-        out_note(w->ctl, "watch: %s; trying again", err_text(w->reply.err));
+    if (session_now_us() >= w->quiet_until_us) {
+        struct buf why = {0};
+        text_escape(slice_or(w->reply.detail, err_text(w->reply.err)), SIZE_MAX, &why);
+        out_note(w->ctl, "watch: %s; trying again", buf_text(&why));
+        buf_fini(&why);
+        w->quiet_until_us = session_now_us() + TELL_AGAIN_US;
     }
     watch_pause(w);
 }
