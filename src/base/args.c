@@ -24,6 +24,13 @@ static dkv_err args_store_number(const struct arg *row, struct slice value)
     return err == DKV_OK && row->no_max && *row->number == UINT64_MAX ? DKV_CONFIG : err;
 }
 
+/* UINT64_MAX is refused, so that it can stand for "not given". */
+static dkv_err args_store_duration(const struct arg *row, struct slice value)
+{
+    dkv_err err = text_parse_duration(value, row->number);
+    return err == DKV_OK && *row->number == UINT64_MAX ? DKV_CONFIG : err;
+}
+
 static dkv_err args_store(const struct arg *row, const char *text)
 {
     struct slice value = slice_str(text);
@@ -36,7 +43,7 @@ static dkv_err args_store(const struct arg *row, const char *text)
     case ARG_U64:
         return args_store_number(row, value);
     case ARG_DURATION:
-        return text_parse_duration(value, row->number);
+        return args_store_duration(row, value);
     case ARG_SIZE:
         return text_parse_size(value, row->number);
     }

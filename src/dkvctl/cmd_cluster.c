@@ -440,7 +440,10 @@ static int up_run(struct up *u)
 {
     struct lockfile lock = {.fd = -1};
     struct buf why = {0};
-    (void)mkdir(u->dir, 0700); /* if it is not there then, its lock says why */
+    if (mkdir(u->dir, 0700) != 0 && errno != EEXIST) {
+        out_error("cluster up: cannot make %s: %s", u->dir, strerror(errno));
+        return 1;
+    }
     if (strcmp(u->dir, CLUSTER_DIR) != 0) {
         buf_put_text(&u->dir_flag, " --dir ");
         words_quote(u->dir, &u->dir_flag);

@@ -395,8 +395,8 @@ static int server_lock(struct server *s)
 {
     struct buf path = {0};
     if (mkdir(s->options->settings.data_dir, 0700) != 0 && errno != EEXIST) {
-        log_error("event=start_failed reason=\"cannot make the data directory %s\"",
-                  s->options->settings.data_dir);
+        log_error("event=start_failed reason=\"cannot make the data directory %s: %s\"",
+                  s->options->settings.data_dir, strerror(errno));
         return EXIT_ERROR;
     }
     buf_printf(&path, "%s/LOCK", s->options->settings.data_dir);

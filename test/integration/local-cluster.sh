@@ -111,6 +111,10 @@ expect 0 cluster down
 wait $! || [[ $? == 137 ]] || fail "up was not ended"
 rm -rf "$here"
 
+say "a directory that cannot be made is told with the reason"
+expect 1 "$BIN/dkvctl" cluster up --dir "$here/no/parent"
+[[ $ERR == *'cannot make'*'No such file'* ]] || fail "up said: $ERR"
+
 say "down in the directory of a node ends nothing"
 expect 0 cluster up -n 1 "${ports[@]}"
 read -r node _ <"$here/n1/data/LOCK"
