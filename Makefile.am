@@ -21,7 +21,7 @@ TESTS =
 CLEANFILES =
 dist_man_MANS = doc/dkvd.8 doc/dkv.conf.5
 EXTRA_DIST = autogen.sh README.md ARCHITECTURE.md PROTOCOL.md CONTRIBUTING.md CHANGELOG.md LICENSE \
-    .clang-format .clang-tidy .shellcheckrc test/.clang-tidy \
+    .ci/run .clang-format .clang-tidy .shellcheckrc test/.clang-tidy \
     doc/notes/backpressure.md doc/notes/bench.md doc/notes/faults.md doc/notes/http-library.md doc/notes/raft-library.md \
     doc/notes/platforms.md doc/notes/store.md doc/notes/tuning.md \
     scripts/bench scripts/check-all scripts/check-headers scripts/check-layers scripts/count-exactly \

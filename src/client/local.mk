@@ -18,8 +18,7 @@ dist_man_MANS += doc/libdkv.3
 dist_doc_DATA = doc/example.c
 pkgconfigdir = $(libdir)/pkgconfig
 pkgconfig_DATA = doc/dkv.pc
-sharedlibdir = $(libdir)
-sharedlib_DATA = libdkv.so.0
+noinst_DATA = libdkv.so.0
 EXTRA_DIST += src/client/dkv.map
 CLEANFILES += libdkv.so.0
 libdkv_archives = libclient.a libtopo.a libproto.a libbase.a
@@ -27,7 +26,9 @@ libdkv.so.0: $(libdkv_archives) $(srcdir)/src/client/dkv.map
 	$(AM_V_CCLD)$(CC) -shared -o $@ $(MODE_CFLAGS) $(CFLAGS) $(LDFLAGS) -Wl,-z,relro -Wl,-z,now -Wl,-soname,$@ \
 	    -Wl,--version-script=$(srcdir)/src/client/dkv.map -Wl,--whole-archive libclient.a -Wl,--no-whole-archive \
 	    $(libdkv_archives) -Wl,--as-needed $(UV_LIBS) $(MSGPACK_LIBS) $(XXHASH_LIBS) -lpthread
-install-data-hook:
+install-exec-local: libdkv.so.0
+	$(MKDIR_P) "$(DESTDIR)$(libdir)"
+	$(INSTALL_PROGRAM_ENV) $(INSTALL_PROGRAM) libdkv.so.0 "$(DESTDIR)$(libdir)/libdkv.so.0"
 	ln -sf libdkv.so.0 "$(DESTDIR)$(libdir)/libdkv.so"
 uninstall-hook:
-	rm -f "$(DESTDIR)$(libdir)/libdkv.so"
+	rm -f "$(DESTDIR)$(libdir)/libdkv.so" "$(DESTDIR)$(libdir)/libdkv.so.0"

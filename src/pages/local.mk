@@ -24,5 +24,8 @@ CLEANFILES += page_files.c
 # config.status is newer when configure has looked for the bundle again.
 page_files.c: scripts/embed-pages $(pages_files) config.status
 	$(AM_V_GEN)$(srcdir)/scripts/embed-pages '$(PACKAGE_VERSION)' '$(DOCS_PAGES)' >$@.new && mv $@.new $@
+dist-hook:
+	@cmp -s $(srcdir)/src/pages/packages.txt $(srcdir)/src/pages/bundle/packages.txt || \
+	    { echo 'Swagger UI and ReDoc are not those of packages.txt: run scripts/pages first.' >&2; false; }
 $(pages_bundle):
 	@echo 'An archive has Swagger UI and ReDoc in it: run scripts/pages first.' >&2; false
