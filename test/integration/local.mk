@@ -59,7 +59,6 @@ integration_tests = \
 	test/integration/resp-multi.sh \
 	test/integration/rolling-restart.sh \
 	test/integration/sigterm.sh \
-	test/integration/sim-controls.sh \
 	test/integration/slow-disks.sh \
 	test/integration/slow-follower.sh \
 	test/integration/snapshot-disk.sh \
@@ -72,6 +71,10 @@ integration_tests = \
 	test/integration/unreadable.sh \
 	test/integration/watch.sh
 TESTS += $(integration_tests)
+if WITH_CHECK
+TESTS += test/integration/sim-controls.sh
+endif
+EXTRA_DIST += test/integration/sim-controls.sh
 EXTRA_DIST += $(integration_tests) test/lib/chaos.sh test/lib/clock.sh test/lib/cluster.sh test/lib/disk.sh \
 	test/lib/network.sh test/lib/peers.sh test/lib/relay.sh test/lib/talk.sh \
 	test/bench/etcd.go \
