@@ -421,9 +421,13 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
 
 /* How long it may be silent. From the third node on that its oldest call is sent to, twice as long at each:
  * if all take so long, as with slow disks, no answer would ever be waited for. The third is reached in any
- * timeout. */
+ * timeout. The only node is waited for until a call has ended in silence: a second copy would wait behind the
+ * first. */
 static uint64_t client_patience(const struct client_core *core, const struct client_conn *conn)
 {
+    if (core->endpoint_count < 2 && conn->state == CONN_UP) {
+        return TIMEOUT_MS_MAX;
+    }
     unsigned hung = list_empty(&conn->inflight) ? 0 : client_of_queue(conn->inflight.next)->hung;
     unsigned doublings = hung == 0 ? 0 : hung - 1;
     return core->patience_ms << (doublings < CLIENT_DOUBLINGS_MAX ? doublings : CLIENT_DOUBLINGS_MAX);

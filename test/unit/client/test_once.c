@@ -247,11 +247,13 @@ START_TEST(the_only_endpoint_is_dialed_again_when_its_connection_is_mute)
     struct probe p;
     once_init(&r, 1);
     probe_put(&r, &p, 0);
-    for (int copy = 0; copy < 2; copy++) {
-        rig_come_up(&r);
-        ck_assert(rig_until_request(&r));
-        ck_assert_uint_eq(r.last.write.sequence, 1);
-    }
+    rig_come_up(&r);
+    rig_pass(&r, RIG_TIMEOUT);
+    ck_assert_int_eq(p.err, DKV_UNKNOWN);
+    ck_assert_uint_eq(r.requests, 1); /* it might have been slow */
+    probe_put(&r, &p, 0);
+    rig_come_up(&r);
+    ck_assert(rig_until_request(&r));
     rig_answer(&r, &r.last, DKV_OK);
     ck_assert_uint_eq(p.fired, 1);
     ck_assert_int_eq(p.err, DKV_OK);
