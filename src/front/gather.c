@@ -59,7 +59,8 @@ static void gather_answer(struct gather *g)
 static void gather_finish(struct gather *g)
 {
     struct router_call *call = g->call;
-    if (promise_is_too_old(call) && router_now(call->router) < call->patience_ms) {
+    bool has_time = router_now(call->router) < call->patience_ms && !call->router->stopped;
+    if (has_time && !call->abandoned && promise_is_too_old(call)) {
         call->promise.made = false;
         router_wait(call);
     } else {

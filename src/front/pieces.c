@@ -39,7 +39,8 @@ static void pieces_refuse(struct router_call *call, dkv_err err)
     struct buf why = {0};
     if (err == DKV_NO_SPACE) {
         node_explain_disk(router_node(call->router), &why);
-        buf_put_text(&why, ": no snapshot is taken");
+        buf_put_text(&why,
+                     why.len > 0 ? ": no snapshot is taken" : "the last snapshot did not fit on the disk");
     } else if (err == DKV_BAD_REQUEST) {
         buf_put_text(&why, "the snapshot's file is not so long");
     } else {

@@ -120,7 +120,7 @@ static void take_on_undone(struct snapshot_job *j)
 static void take_undo(struct snapshots *s, struct take *t)
 {
     if (t->err == DKV_NO_SPACE) {
-        s->marked[t->id.group].outgrew = t->file.bytes;
+        s->marked[t->id.group].outgrew = t->file.bytes + t->block.len;
         s->marked[t->id.group].outgrew_memory = t->state_bytes;
     }
     if (t->err != DKV_OK) {

@@ -107,6 +107,12 @@ void snapshots_bury(struct snapshots *s, struct image *image)
     }
 }
 
+/* What the journal may hold back however small the states are; a full disk cannot afford much. */
+static uint64_t snapshots_least_hold(const struct snapshots *s)
+{
+    return node_disk_health(s->node) == DISK_FULL ? s->hold_bytes / 4 : s->hold_bytes;
+}
+
 /* What the journal may hold back. A state of few keys can have much else in it: without the files' bytes each
  * would be written again for a little log, and a follower that fetches one would find the log behind it gone
  * each time. */
@@ -124,7 +130,8 @@ static uint64_t snapshots_hold(const struct snapshots *s)
         largest = bytes > largest ? bytes : largest;
     }
     uint64_t hold = states - largest / 2;
-    return s->hold_bytes > hold ? s->hold_bytes : hold;
+    uint64_t least = snapshots_least_hold(s);
+    return least > hold ? least : hold;
 }
 
 void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapshot_marked *file)
@@ -472,7 +479,7 @@ bool snapshots_are_urgent(const struct snapshots *s)
 static unsigned snapshots_over(const struct snapshots *s)
 {
     uint64_t held = snapshots_held(s);
-    if (held < s->hold_bytes) {
+    if (held < snapshots_least_hold(s)) {
         return 0; /* most often so, and then the states need not be counted */
     }
     uint64_t hold = snapshots_hold(s);
@@ -696,7 +703,7 @@ uint64_t snapshots_least_room(const struct snapshots *s, struct replica *r)
 {
     const struct snapshot_marked *m = &s->marked[replica_shard(r)];
     bool has_shrunk = m->outgrew > 0 && image_memory(replica_image(r)) < m->outgrew_memory / 4 * 3;
-    return has_shrunk ? 0 : m->outgrew / 4 * 5;
+    return has_shrunk ? 0 : m->outgrew / 32 * 33;
 }
 
 const struct snapshots_stats *snapshots_stats(const struct snapshots *s)

@@ -73,7 +73,7 @@ void snapshots_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms);
 /* The disk was full and has room again: what failed for want of it need not wait any longer. */
 void snapshots_have_room(struct snapshots *s);
 
-/* So many bytes have to be free before that replica's snapshot is worth another attempt: a quarter more than
+/* So many bytes have to be free before that replica's snapshot is worth another attempt: a little more than
  * the last one had, if it ran out of room and the state has not become much smaller since. Else 0. */
 uint64_t snapshots_least_room(const struct snapshots *s, struct replica *r);
 

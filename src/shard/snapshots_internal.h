@@ -24,7 +24,7 @@ struct snapshot_marked {
     uint64_t memory;         /* image_memory() when it was taken, loaded or installed */
     uint64_t given;          /* a bit for each node, by its number modulo 64, that was sent its last piece */
     bool suspect;            /* it could not be read, or was asked for again: it may be written once more */
-    uint64_t outgrew;        /* the next one found the disk full after so many bytes; 0: it did not, */
+    uint64_t outgrew;        /* so many bytes of the next one did not fit on the disk; 0: they did, */
     uint64_t outgrew_memory; /* and image_memory() was this */
 };
 

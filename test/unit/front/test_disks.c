@@ -373,6 +373,22 @@ START_TEST(a_snapshot_that_filled_the_disk_is_not_tried_again_until_there_is_mor
 }
 END_TEST
 
+START_TEST(a_journal_that_fills_the_disk_with_little_data_is_let_go_early)
+{
+    struct asked a;
+    world = world_new(11, 1, 1, 1);
+    world->floor.bytes = FLOOR;
+    world->snapshot_bytes = 1600000;
+    start_all();
+    for (unsigned i = 0; i < 10; i++) {
+        put_noise(world, 1, 20, 4000);
+    }
+    leave_room(1, world->floor.bytes - 1000);
+    pass_ms(world, 5000);
+    ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+}
+END_TEST
+
 START_TEST(snapshots_that_cannot_all_be_written_leave_the_room_to_deletes)
 {
     struct asked a;
@@ -796,6 +812,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, leaders_stay_and_refuse_where_every_disk_is_full);
     tcase_add_test(t, a_leader_with_room_leaves_its_full_followers_room_for_deletes);
     tcase_add_test(t, the_only_snapshot_that_has_to_be_written_needs_room_but_once);
+    tcase_add_test(t, a_journal_that_fills_the_disk_with_little_data_is_let_go_early);
     tcase_add_test(t, a_snapshot_that_filled_the_disk_is_not_tried_again_until_there_is_more_room);
     tcase_add_test(t, snapshots_that_cannot_all_be_written_leave_the_room_to_deletes);
     tcase_add_test(t, a_follower_without_room_goes_on_voting_and_catches_up_when_it_has_room);
