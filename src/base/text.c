@@ -196,6 +196,11 @@ bool text_is_loopback(const struct address *a)
     return strcasecmp(a->host, "localhost") == 0;
 }
 
+bool text_is_wildcard(const struct address *a)
+{
+    return strcmp(a->host, "0.0.0.0") == 0 || strcmp(a->host, "::") == 0;
+}
+
 bool text_is(struct slice s, const char *word)
 {
     return s.len == strlen(word) && strncasecmp((const char *)s.data, word, s.len) == 0;

@@ -44,6 +44,9 @@ void text_format_address(const struct address *a, struct buf *out);
 /* 127.0.0.0/8, ::1 or "localhost". */
 bool text_is_loopback(const struct address *a);
 
+/* 0.0.0.0 or ::, which stand for all addresses of a machine. */
+bool text_is_wildcard(const struct address *a);
+
 /* s is that word, in small letters or capitals. */
 bool text_is(struct slice s, const char *word);
 

@@ -3,7 +3,8 @@
  * Happy path:
  *   1. client_core_call() queues a call; the tick finds no connection and dials the next endpoint;
  *   2. connected, HELLO goes out; its answer makes the connection UP and may tell more endpoints;
- *   3. the tick sends what waits; an answer finds its call by id and finishes it.
+ *   3. the tick sends what waits; an answer finds its call by id and finishes it;
+ *   4. when the clock that HELLO told has become old, the next write waits for another HELLO.
  *
  * What can go wrong:
  *   - refused, silent or rubbish while dialing or greeting: nothing was sent, the next endpoint after a
@@ -18,7 +19,6 @@
 
 #include "base/deadline.h"
 #include "base/mem.h"
-#include "client/hello.h"
 #include "proto/native.h"
 
 #include <stdio.h>
@@ -44,6 +44,14 @@ static uint64_t client_backoff_ms(struct client_core *core, unsigned failures)
     return ms / 2 + rng_below(&core->rng, ms / 2 + 1);
 }
 
+static void client_say_where(const struct address *at, struct slice what, const char *more,
+                             char out[CLIENT_WHY_BYTES])
+{
+    bool is_v6 = strchr(at->host, ':') != NULL;
+    snprintf(out, CLIENT_WHY_BYTES, "%s%s%s:%u: %.*s%s", is_v6 ? "[" : "", at->host, is_v6 ? "]" : "",
+             (unsigned)at->port, (int)what.len, (const char *)what.data, more);
+}
+
 /* What went wrong at an endpoint: trouble with the connection, or what the node there said. */
 static void client_note(struct client_core *core, const struct client_conn *conn, struct slice what,
                         bool answer)
@@ -52,9 +60,7 @@ static void client_note(struct client_core *core, const struct client_conn *conn
         return;
     }
     core->last_is_answer = answer;
-    const struct address *at = &core->endpoints[conn->endpoint].at;
-    snprintf(core->last, sizeof core->last, "%s:%u: %.*s", at->host, (unsigned)at->port, (int)what.len,
-             (const char *)what.data);
+    client_say_where(&core->endpoints[conn->endpoint].at, what, "", core->last);
 }
 
 /* ---- connections -------------------------------------------------------------------------------------- */
@@ -107,8 +113,7 @@ static void client_fail(struct client_core *core, struct client_call *call, dkv_
 static void client_lose(struct client_core *core, struct client_call *call, const char *why)
 {
     char text[CLIENT_WHY_BYTES];
-    snprintf(text, sizeof text, "%s:%u: %s; the write may have happened or may yet happen",
-             call->endpoint->host, (unsigned)call->endpoint->port, why);
+    client_say_where(call->endpoint, slice_str(why), "; the write may have happened or may yet happen", text);
     client_fail(core, call, DKV_UNKNOWN, text);
 }
 
@@ -187,6 +192,10 @@ static void client_lost(struct client_core *core, struct client_conn *conn, cons
         core->dial_at_ms = now_ms + client_backoff_ms(core, core->failures);
         pool_leave_home(core, conn);
     }
+    if (!conn->has_greeted) {
+        core->endpoints[conn->endpoint].node[0] = '\0'; /* it may have moved */
+        core->endpoints[conn->endpoint].failures++;
+    }
     pool_shun(core, conn, now_ms);
     client_conn_end(conn);
     client_move(core, &orphans, now_ms);
@@ -235,7 +244,7 @@ static bool client_may_repeat(const struct client_call *call, const struct reply
         return call->counts || !op_is_change(call->request.op);
     }
     if (err == DKV_TOO_LATE && call->counts && identity_is_late(call, now_ms)) {
-        return true; /* this copy was held up; the next one has a time of its own */
+        return true; /* the next copy has a time of its own */
     }
     return err == DKV_UNAVAILABLE || err == DKV_NOT_LEADER || err == DKV_WRONG_SHARD ||
            (call->in_doubt && !reply_is_settled(call->request.op, rep));
@@ -254,17 +263,15 @@ static dkv_err client_take_greeting(struct client_core *core, struct client_conn
     }
     core->cluster_known = true;
     core->cluster = hello.cluster;
-    for (size_t i = 0; core->learn && i < hello.endpoint_count; i++) {
-        pool_learn(core, &hello.endpoints[i]);
-    }
+    pool_note_greeting(core, conn, &hello);
     conn->clock =
         (struct node_clock){.counts = hello.exactly_once, .node_ms = hello.now, .client_ms = conn->heard_ms};
-    core->learn = false;
+    conn->greet_ms = conn->heard_ms + CLIENT_CLOCK_MS;
+    conn->has_greeted = true;
     core->failures = pool_is_home(core, conn) ? 0 : core->failures;
     if (!core->last_is_answer) { /* else it says why the calls that it was about still wait */
         core->last[0] = '\0';
     }
-    pool_note_greeting(core, conn, hello.node);
     pool_move(conn, CONN_UP);
     return DKV_OK;
 }
@@ -273,6 +280,9 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
                                const struct reply *rep)
 {
     pool_note_answer(core, call, rep, conn->heard_ms);
+    if (rep->err == DKV_TOO_LATE && call->counts && call->clock_ms == conn->clock.client_ms) {
+        conn->greet_ms = 0;
+    }
     if (!client_may_repeat(call, rep, conn->heard_ms)) {
         call->reply = *rep;
         client_finish(core, call);
@@ -296,11 +306,11 @@ static dkv_err client_take_message(struct client_core *core, struct client_conn 
     if (err != DKV_OK) {
         return err;
     }
-    if (conn->state == CONN_GREETING && id != conn->hello_id) {
-        return DKV_MALFORMED;
-    }
-    if (conn->state == CONN_GREETING) {
+    if (conn->state == CONN_GREETING && id == conn->hello_id) {
         return client_take_greeting(core, conn, &rep);
+    }
+    if (!conn->has_greeted) {
+        return DKV_MALFORMED;
     }
     struct client_call *call = core->slots[id % CONN_INFLIGHT_MAX];
     bool wanted = call != NULL && call->message == id && &core->conns[call->conn] == conn;
@@ -363,19 +373,23 @@ void client_core_on_bytes(struct client_core *core, unsigned conn_no, struct sli
     }
 }
 
-void client_core_on_connected(struct client_core *core, unsigned conn_no, uint64_t now_ms)
+static void client_greet(struct client_core *core, struct client_conn *conn)
 {
-    (void)now_ms; /* greeting shares the patience of dialing */
-    struct client_conn *conn = &core->conns[conn_no];
     pool_move(conn, CONN_GREETING);
     conn->hello_id = ++core->last_id;
     native_put_request(&conn->out, conn->hello_id, &(struct request){.op = OP_HELLO});
 }
 
+void client_core_on_connected(struct client_core *core, unsigned conn_no, uint64_t now_ms)
+{
+    (void)now_ms; /* greeting shares the patience of dialing */
+    client_greet(core, &core->conns[conn_no]);
+}
+
 void client_core_on_closed(struct client_core *core, unsigned conn_no, const char *why, uint64_t now_ms)
 {
     struct client_conn *conn = &core->conns[conn_no];
-    if (conn->state == CONN_GREETING) {
+    if (conn->state == CONN_GREETING && !conn->has_greeted) {
         char text[CLIENT_WHY_BYTES];
         snprintf(text, sizeof text, "%s before it answered" CLIENT_IS_IT, why);
         client_lost(core, conn, text, now_ms);
@@ -453,7 +467,10 @@ static void client_watch(struct client_core *core, struct client_conn *conn, uin
         break;
     case CONN_GREETING: /* as of a frozen node, and of an HTTP port, which waits for the end of a line */
         if (impatient) {
-            client_lost(core, conn, "takes connections and does not answer" CLIENT_IS_IT, now_ms);
+            client_lost(core, conn,
+                        conn->has_greeted ? "does not answer"
+                                          : "takes connections and does not answer" CLIENT_IS_IT,
+                        now_ms);
         }
         break;
     case CONN_UP:
@@ -537,6 +554,10 @@ static bool client_send_to(struct client_core *core, struct client_conn *conn, s
     } else if (conn->clock.node_ms == 0 && request_is_new(&call->request)) {
         client_fail(core, call, DKV_UNSUPPORTED,
                     "this needs all nodes to run a version of feature level 3, and one is older");
+    } else if (conn->clock.counts && op_is_write(call->request.op) && now_ms >= conn->greet_ms) {
+        conn->heard_ms = now_ms;
+        client_greet(core, conn);
+        return buf_ok(&conn->out);
     } else if (identity_has_room(&core->identity, call)) {
         return client_send_one(core, conn, call, now_ms);
     }
@@ -642,6 +663,7 @@ void client_core_call(struct client_core *core, struct client_call *call, uint64
     call->flying = false;
     call->in_doubt = false;
     call->not_before_ms = 0;
+    call->begun_ms = now_ms;
     call->deadline_ms = now_ms + timeout_ms;
     call->cost = call->request.key.len + call->request.value.len + call->request.from.len;
     core->last_is_answer = core->last_is_answer && !list_empty(&core->order); /* of calls still under way */
@@ -671,7 +693,7 @@ dkv_err client_core_init(struct client_core *core, const struct client_config *c
 {
     *core = (struct client_core){.timeout_ms = config->timeout_ms,
                                  .learn = config->learn,
-                                 .may_learn = config->learn,
+                                 .listed = config->endpoint_count,
                                  .direct = config->direct,
                                  .rng = {.state = seed->jitter}};
     numbering_init(&core->identity, seed->identity);

@@ -63,6 +63,7 @@ struct client_call {
 
     struct link order;      /* private: all calls, by deadline */
     struct link queue;      /* private: waiting, or in flight on one connection */
+    uint64_t begun_ms;      /* private */
     uint64_t deadline_ms;   /* private */
     uint64_t not_before_ms; /* private: end of its back-off */
     size_t cost;            /* private: bytes counted as in flight */
@@ -74,7 +75,8 @@ struct client_call {
     bool in_doubt;          /* private: of a copy sent before nobody knows what became, */
     uint64_t doubt_ms;      /* private: and it was sent then */
     uint64_t sent_ms;       /* private: when the last copy was sent, */
-    uint64_t late_ms;       /* private: and half of its time is over */
+    uint64_t late_ms;       /* private: and half of its time is over; */
+    uint64_t clock_ms;      /* private: when the clock was heard that its time is by */
     struct write_id id;     /* private: of a write */
     struct numbered own;    /* private: a write, if this client numbered it */
 };

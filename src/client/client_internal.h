@@ -25,6 +25,7 @@
 #include "base/list.h"
 #include "base/rng.h"
 #include "client/client.h"
+#include "client/hello.h"
 #include "client/identity.h"
 #include "client/route.h"
 #include "proto/pack.h"
@@ -41,7 +42,9 @@
 #define CLIENT_WHY_BYTES       384u
 #define CLIENT_DETOURS         4u /* answers that came by way of another node, before the map is asked for */
 #define CLIENT_MAP_MS          5000u /* it is not asked for more often */
-#define CLIENT_SHUN_MS         1000u /* an endpoint where nobody answered is only dialed as home before */
+#define CLIENT_CLOCK_MS                                                                                      \
+    (WRITE_LIFE_MS / 2)      /* a node's clock is believed for: either may drift, or stand still */
+#define CLIENT_SHUN_MS 1000u /* an endpoint where nobody answered is only dialed as home before */
 
 enum client_conn_state { CONN_NONE, CONN_DIALING, CONN_GREETING, CONN_UP, CONN_LEAVING };
 #define CONN_STATES 5
@@ -56,6 +59,8 @@ struct client_conn {
     struct buf out; /* not yet taken by the transport */
     struct buf in;  /* the beginning of an answer */
     struct node_clock clock;
+    uint64_t greet_ms; /* from then on the clock is asked for again, before the next write */
+    bool has_greeted;  /* so answers may come while it is */
     uint32_t hello_id;
     struct pack_scan scan; /* how far into in */
 };
@@ -63,6 +68,7 @@ struct client_conn {
 struct client_endpoint {
     struct address at;
     char node[NODE_NAME_MAX + 1]; /* who greeted there; empty: not known */
+    unsigned failures;            /* connections that were never greeted */
     uint64_t shunned_ms;          /* not dialed before then, unless it is home */
 };
 
@@ -71,12 +77,12 @@ struct client_core {
     uint64_t patience_ms;
     bool learn;
     bool direct;
-    bool may_learn; /* endpoints, also later */
-    bool stopped;   /* canceled: answers are no longer delivered */
+    bool stopped; /* canceled: answers are no longer delivered */
     bool cluster_known;
     uint64_t cluster;                  /* id told by the first HELLO */
     struct client_endpoint *endpoints; /* owned */
     size_t endpoint_count;
+    size_t listed;       /* the first of them, which were not learned */
     size_t home;         /* the endpoint that takes every call */
     unsigned failures;   /* connections there in a row that came to nothing */
     uint64_t dial_at_ms; /* end of their back-off */
@@ -165,14 +171,11 @@ void pool_shun(struct client_core *core, const struct client_conn *conn, uint64_
 /* Where a call is to be sent now. NULL: nowhere yet. */
 struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms);
 
-/* Endpoints of which somebody told. */
-void pool_learn(struct client_core *core, const struct address *at);
-
 /* Begin to ask for what is wanted of the map. */
 void pool_ask(struct client_core *core, uint64_t now_ms);
 
 /* What can be learned from a greeting, and from an answer. */
-void pool_note_greeting(struct client_core *core, const struct client_conn *conn, struct slice node);
+void pool_note_greeting(struct client_core *core, const struct client_conn *conn, const struct hello *hello);
 void pool_note_answer(struct client_core *core, const struct client_call *call, const struct reply *rep,
                       uint64_t now_ms);
 

@@ -50,9 +50,10 @@ void identity_stamp(const struct numbering *n, struct client_call *call, const s
     copy->id.lowest_unanswered = identity_is_ours(call) ? numbering_lowest(n) : call->id.lowest_unanswered;
     copy->until = clock->node_ms + (now_ms - clock->client_ms) + life_ms;
     call->late_ms = now_ms + life_ms / 2;
+    call->clock_ms = clock->client_ms;
 }
 
 bool identity_is_late(const struct client_call *call, uint64_t now_ms)
 {
-    return now_ms >= call->late_ms;
+    return now_ms >= call->late_ms || call->clock_ms < call->begun_ms;
 }

@@ -34,7 +34,8 @@ bool identity_has_room(const struct numbering *n, const struct client_call *call
 void identity_stamp(const struct numbering *n, struct client_call *call, const struct node_clock *clock,
                     uint64_t now_ms, struct request *copy);
 
-/* The time the last copy was given is over, or nearly: "too late" is to be expected. */
+/* "Too late" may be true of the last copy alone: the time it was given is over, or nearly, or was by a clock
+ * that had been heard before the call began. */
 bool identity_is_late(const struct client_call *call, uint64_t now_ms);
 
 #endif

@@ -19,7 +19,7 @@ void pool_move(struct client_conn *conn, enum client_conn_state to)
         [CONN_NONE] = BIT(CONN_DIALING),
         [CONN_DIALING] = BIT(CONN_NONE) | BIT(CONN_GREETING),
         [CONN_GREETING] = BIT(CONN_NONE) | BIT(CONN_UP),
-        [CONN_UP] = BIT(CONN_NONE) | BIT(CONN_LEAVING),
+        [CONN_UP] = BIT(CONN_NONE) | BIT(CONN_GREETING) | BIT(CONN_LEAVING),
         [CONN_LEAVING] = BIT(CONN_NONE),
     };
     ensure(next[conn->state] & BIT(to));
@@ -61,6 +61,7 @@ struct client_conn *pool_dial(struct client_core *core, size_t endpoint, uint64_
     conn->endpoint = endpoint;
     conn->heard_ms = now_ms;
     conn->dial = true;
+    conn->has_greeted = false;
     list_init(&conn->inflight);
     pool_move(conn, CONN_DIALING);
     return conn;
@@ -129,28 +130,74 @@ struct client_conn *pool_choose(struct client_core *core, const struct client_ca
 
 /* ---- endpoints ---------------------------------------------------------------------------------------- */
 
+static bool pool_is_same(const struct address *a, const struct address *b)
+{
+    return a->port == b->port && strcmp(a->host, b->host) == 0;
+}
+
 /* CLIENT_ENDPOINTS_MAX: none. */
 static size_t pool_find_address(const struct client_core *core, const struct address *at)
 {
     for (size_t i = 0; i < core->endpoint_count; i++) {
-        const struct address *known = &core->endpoints[i].at;
-        if (known->port == at->port && strcmp(known->host, at->host) == 0) {
+        if (pool_is_same(&core->endpoints[i].at, at)) {
             return i;
         }
     }
     return CLIENT_ENDPOINTS_MAX;
 }
 
-void pool_learn(struct client_core *core, const struct address *at)
+static bool pool_is_local(const struct address *at)
 {
-    if (pool_find_address(core, at) == CLIENT_ENDPOINTS_MAX && core->endpoint_count < CLIENT_ENDPOINTS_MAX) {
-        core->endpoints[core->endpoint_count++] = (struct client_endpoint){.at = *at};
+    return text_is_loopback(at) || text_is_wildcard(at);
+}
+
+/* What another machine says of "this machine" would lead to whatever runs on ours. */
+static bool pool_is_new(const struct client_core *core, const struct address *at,
+                        const struct address *teller)
+{
+    return core->learn && pool_find_address(core, at) == CLIENT_ENDPOINTS_MAX &&
+           (!pool_is_local(at) || pool_is_local(teller));
+}
+
+static bool pool_is_told(const struct address *at, const struct hello *hello)
+{
+    size_t i = 0;
+    while (i < hello->endpoint_count && !pool_is_same(at, &hello->endpoints[i])) {
+        i++;
+    }
+    return i < hello->endpoint_count;
+}
+
+/* The place for a new endpoint: that of a learned one which is neither told any more nor in use, for nodes move;
+ * else the next. CLIENT_ENDPOINTS_MAX: none. */
+static size_t pool_find_room(struct client_core *core, const struct hello *hello)
+{
+    size_t i = hello == NULL ? core->endpoint_count : core->listed;
+    while (i < core->endpoint_count &&
+           (pool_is_told(&core->endpoints[i].at, hello) || pool_at(core, i) != NULL)) {
+        i++;
+    }
+    return i;
+}
+
+/* hello: all that the teller knows of; NULL: it has told this one alone. */
+static void pool_learn(struct client_core *core, const struct address *at, const struct address *teller,
+                       const struct hello *hello)
+{
+    size_t i = pool_is_new(core, at, teller) ? pool_find_room(core, hello) : CLIENT_ENDPOINTS_MAX;
+    if (i < CLIENT_ENDPOINTS_MAX) {
+        core->endpoints[i] = (struct client_endpoint){.at = *at};
+        core->endpoint_count += i == core->endpoint_count;
     }
 }
 
-void pool_note_greeting(struct client_core *core, const struct client_conn *conn, struct slice node)
+void pool_note_greeting(struct client_core *core, const struct client_conn *conn, const struct hello *hello)
 {
     struct client_endpoint *endpoint = &core->endpoints[conn->endpoint];
+    struct slice node = hello->node;
+    for (size_t i = 0; i < hello->endpoint_count; i++) {
+        pool_learn(core, &hello->endpoints[i], &endpoint->at, hello);
+    }
     snprintf(endpoint->node, sizeof endpoint->node, "%.*s", (int)node.len, (const char *)node.data);
     route_place(&core->route, node, conn->endpoint);
 }
@@ -168,9 +215,7 @@ static void pool_place(struct client_core *core, struct slice node, struct slice
     if (text_parse_address(client, &at) != DKV_OK) {
         return; /* nobody knows yet */
     }
-    if (core->may_learn) {
-        pool_learn(core, &at);
-    }
+    pool_learn(core, &at, core->ask.endpoint, NULL);
     size_t i = pool_find_address(core, &at);
     if (i < CLIENT_ENDPOINTS_MAX) {
         route_place(&core->route, node, i);

@@ -4,9 +4,10 @@
  * readable: it gets the bytes. The sockets are our own and libuv only watches them, because its streams write
  * in a way that raises SIGPIPE.
  *
- * What can go wrong: a name has several addresses, and they are tried one after the other; the connection
- * breaks: the core is told once, and the socket closes by itself; the core hangs up: the socket belongs to
- * nobody any more, and its late callbacks only end it. */
+ * What can go wrong: a name has several addresses, and they are tried one after the other, after each
+ * failure from a later one on, for the first may be silent; the connection breaks: the core is told once, and
+ * the socket closes by itself; the core hangs up: the socket belongs to nobody any more, and its late
+ * callbacks only end it. */
 #include "client/uv_internal.h"
 
 #include "base/mem.h"
@@ -28,10 +29,12 @@ struct client_socket {
     int fd;       /* watched by poll; below 0: there is none */
     uv_poll_t poll;
     uv_getaddrinfo_t resolve;
-    struct addrinfo *found;     /* owned */
-    struct addrinfo *candidate; /* the next to try */
-    int err;                    /* why the last one failed */
-    struct buf unsent;          /* from there on: */
+    struct addrinfo *found; /* owned */
+    unsigned addresses;     /* in it, */
+    unsigned tried;         /* of them, */
+    unsigned first;         /* from this one on, round about */
+    int err;                /* why the last one failed */
+    struct buf unsent;      /* from there on: */
     size_t sent;
 };
 
@@ -208,9 +211,11 @@ static int socket_connect(struct client_socket *s, const struct sockaddr *to, so
 
 static void socket_try_next(struct client_socket *s)
 {
-    while (s->candidate != NULL) {
-        const struct addrinfo *to = s->candidate;
-        s->candidate = to->ai_next;
+    while (s->tried < s->addresses) {
+        const struct addrinfo *to = s->found;
+        for (unsigned i = (s->first + s->tried++) % s->addresses; i > 0; i--) {
+            to = to->ai_next;
+        }
         s->err = socket_connect(s, to->ai_addr, to->ai_addrlen);
         if (s->err == 0) {
             return;
@@ -269,7 +274,9 @@ static void socket_on_resolve(uv_getaddrinfo_t *req, int status, struct addrinfo
     struct client_socket *s = CONTAINER(req, struct client_socket, resolve);
     s->resolving = false;
     s->found = found;
-    s->candidate = found;
+    for (; found != NULL; found = found->ai_next) {
+        s->addresses++;
+    }
     s->err = status < 0 ? status : UV_EAI_NODATA;
     if (s->conn < 0) {
         socket_free(s);
@@ -298,6 +305,7 @@ void socket_open(struct client *c, unsigned conn, const struct address *to)
     }
     s->client = c;
     s->conn = (int)conn;
+    s->first = c->core.endpoints[c->core.conns[conn].endpoint].failures;
     s->fd = -1;
     c->sockets[conn] = s;
     c->handles++;

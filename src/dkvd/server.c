@@ -592,8 +592,7 @@ static void server_give_up(struct server *s)
 static bool server_is_wildcard(const char *address)
 {
     struct address at;
-    return text_parse_address(slice_str(address), &at) == DKV_OK &&
-           (strcmp(at.host, "0.0.0.0") == 0 || strcmp(at.host, "::") == 0);
+    return text_parse_address(slice_str(address), &at) == DKV_OK && text_is_wildcard(&at);
 }
 
 /* What is allowed, but should be known. */

@@ -30,7 +30,7 @@ static bool entrance_read(struct node *n, const struct map_node *node, struct en
     if (text_parse_address(slice_str(node_client(n, node->id)), &entrance->at) != DKV_OK) {
         return false; /* not heard of yet */
     }
-    if (strcmp(entrance->at.host, "0.0.0.0") == 0 || strcmp(entrance->at.host, "::") == 0) {
+    if (text_is_wildcard(&entrance->at)) {
         entrance->at.host[0] = '\0';
     }
     return entrance->is_self || peers_up(node_peers(n), node->id);

@@ -18,7 +18,7 @@ static void rig_begin(struct rig *r, const struct client_config *with)
 {
     struct address endpoints[RIG_ENDPOINTS];
     struct client_config config = *with;
-    *r = (struct rig){.now_ms = 1000, .wake_ms = UINT64_MAX};
+    *r = (struct rig){.now_ms = 1000, .node_ahead_ms = RIG_NODE_AHEAD_MS, .wake_ms = UINT64_MAX};
     for (size_t i = 0; i < config.endpoint_count; i++) {
         endpoints[i] = rig_address(i);
     }
@@ -155,7 +155,7 @@ void rig_bytes(struct rig *r, unsigned conn, struct slice bytes)
 
 uint64_t rig_node_ms(const struct rig *r)
 {
-    return r->now_ms + RIG_NODE_AHEAD_MS;
+    return r->now_ms + r->node_ahead_ms;
 }
 
 void rig_greet(struct rig *r, unsigned conn, uint64_t cluster)

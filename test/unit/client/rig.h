@@ -28,6 +28,7 @@ struct rig_sent {
 struct rig {
     struct client_core core;
     uint64_t now_ms;
+    uint64_t node_ahead_ms; /* at first RIG_NODE_AHEAD_MS */
     uint64_t wake_ms;
     struct rig_conn conns[CLIENT_CONNS];
     unsigned dials;

@@ -271,6 +271,35 @@ START_TEST(endpoints_are_learned_from_the_greeting)
 }
 END_TEST
 
+START_TEST(local_addresses_are_not_learned_from_another_machine)
+{
+    struct rig r;
+    struct probe p = {0};
+    rig_init(&r, 1, true);
+    snprintf(r.core.endpoints[0].at.host, sizeof r.core.endpoints[0].at.host, "192.0.2.1");
+    probe_start(&r, &p, OP_GET);
+    rig_come_up(&r);
+    ck_assert_uint_eq(r.core.endpoint_count, 1);
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(a_later_greeting_tells_where_a_node_has_moved)
+{
+    struct rig r;
+    struct probe p = {0};
+    rig_init(&r, 1, true);
+    probe_start(&r, &p, OP_GET);
+    rig_come_up(&r);
+    r.core.endpoints[3].at.port = 6004; /* as if it had been there first */
+    rig_close(&r, r.last_dialed, "killed");
+    rig_come_up(&r);
+    ck_assert_uint_eq(r.core.endpoint_count, 5);
+    ck_assert_uint_eq(r.core.endpoints[3].at.port, 5004);
+    rig_fini(&r);
+}
+END_TEST
+
 START_TEST(a_connection_that_ends_before_the_greeting_tells_why_and_asks_for_the_port)
 {
     struct rig r;
@@ -662,6 +691,8 @@ Suite *client_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_loop_test(t, each_script_ends_as_its_sentence_says, 0, sizeof scripts / sizeof scripts[0]);
     tcase_add_test(t, endpoints_are_learned_from_the_greeting);
+    tcase_add_test(t, local_addresses_are_not_learned_from_another_machine);
+    tcase_add_test(t, a_later_greeting_tells_where_a_node_has_moved);
     tcase_add_test(t, a_connection_that_ends_before_the_greeting_tells_why_and_asks_for_the_port);
     tcase_add_test(t, a_back_off_grows_and_stays_within_its_bounds);
     tcase_add_test(t, calls_are_pipelined_up_to_the_limit_and_answered_in_any_order);

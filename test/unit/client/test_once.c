@@ -261,6 +261,38 @@ START_TEST(the_only_endpoint_is_dialed_again_when_its_connection_is_mute)
 }
 END_TEST
 
+/* The node's clock has stood still, or ours has. */
+START_TEST(an_old_clock_is_asked_for_again_before_a_write_and_when_one_is_too_late)
+{
+    struct rig r;
+    struct probe p;
+    struct probe get;
+    once_init(&r, 1);
+    probe_start(&r, &get, &(struct request){.op = OP_GET, .timeout_ms = TIMEOUT_MS_MAX});
+    rig_come_up(&r);
+    ck_assert(rig_until_request(&r));
+    struct rig_sent read = r.last;
+    r.now_ms += _i == 0 ? CLIENT_CLOCK_MS : 1;
+    r.node_ahead_ms += _i == 0 ? -(uint64_t)CLIENT_CLOCK_MS : 2 * WRITE_LIFE_MS;
+    probe_put(&r, &p, 0);
+    rig_tick(&r);
+    if (_i == 1) {
+        rig_answer(&r, &r.last, DKV_TOO_LATE);
+        rig_pass(&r, CLIENT_BACKOFF_MAX_MS);
+    }
+    ck_assert(r.hello_out[read.conn]);
+    rig_answer(&r, &read, DKV_OK); /* others are answered meanwhile */
+    ck_assert_uint_eq(get.fired, 1);
+    rig_greet(&r, read.conn, RIG_CLUSTER);
+    ck_assert(rig_until_request(&r));
+    ck_assert_uint_eq(r.last.until, rig_node_ms(&r) + WRITE_LIFE_MS);
+    ck_assert_uint_eq(r.dials, 1);
+    rig_answer(&r, &r.last, DKV_TOO_LATE); /* by a new clock it is the answer */
+    ck_assert_int_eq(p.err, DKV_TOO_LATE);
+    rig_fini(&r);
+}
+END_TEST
+
 START_TEST(too_late_is_repeated_when_the_time_was_over)
 {
     struct rig r;
@@ -506,6 +538,7 @@ Suite *once_suite(void)
     tcase_add_test(t, a_request_that_brings_an_identity_keeps_it);
     tcase_add_test(t, a_write_refused_by_every_node_until_the_deadline_is_unavailable);
     tcase_add_test(t, until_is_by_the_clock_of_the_node_asked_and_new_for_each_copy);
+    tcase_add_loop_test(t, an_old_clock_is_asked_for_again_before_a_write_and_when_one_is_too_late, 0, 2);
     tcase_add_test(t, the_time_of_a_greeting_that_lay_unread_is_not_believed);
     tcase_add_test(t, the_only_endpoint_is_dialed_again_when_its_connection_is_mute);
     tcase_add_test(t, too_late_is_repeated_when_the_time_was_over);
