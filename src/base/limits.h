@@ -97,7 +97,8 @@
 #define HANDSHAKE_MS          5000u
 #define LINK_RETRY_MS         100u
 #define LINK_STALL_MS         5000u /* a connection whose other end takes nothing is given up after */
-#define LINK_HURRY_MS         5u    /* between the first dials after a link was lost */
+#define LINK_PROBE_S          2u /* of silence, as between nodes that share no shard; then the kernel asks */
+#define LINK_HURRY_MS         5u /* between the first dials after a link was lost */
 
 /* one group */
 #define GROUP_INFLIGHT_ENTRIES 8192u /* proposed and not yet committed */

@@ -129,7 +129,7 @@ static void dial_on_connect(uv_connect_t *req, int status)
         /* When the other end takes nothing the kernel asks again and again, each time after twice the time,
          * so a stall of a minute would go on for up to another one after its end. A new connection has no
          * such memory. */
-        err = tcp_start(d->tcp, LINK_STALL_MS, &s);
+        err = tcp_start(d->tcp, LINK_STALL_MS, LINK_PROBE_S, &s);
     }
     if (err != DKV_OK) {
         dial_note(d, status);

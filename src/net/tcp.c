@@ -367,7 +367,7 @@ void tcp_format_peer(const struct sockaddr *a, char *out, size_t n)
     }
 }
 
-dkv_err tcp_start(struct tcp *t, unsigned stall_ms, struct stream **out)
+dkv_err tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream **out)
 {
     struct sockaddr_storage peer = {0};
     int len = sizeof peer;
@@ -378,7 +378,7 @@ dkv_err tcp_start(struct tcp *t, unsigned stall_ms, struct stream **out)
         rc = uv_tcp_nodelay(&t->handle, 1);
     }
     if (rc == 0) {
-        rc = uv_tcp_keepalive(&t->handle, 1, CONN_PROBE_S);
+        rc = uv_tcp_keepalive(&t->handle, 1, probe_s);
     }
     if (rc == 0) {
         rc = uv_fileno((uv_handle_t *)&t->handle, &fd);
