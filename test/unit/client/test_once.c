@@ -304,6 +304,8 @@ START_TEST(too_late_is_repeated_when_the_time_was_over)
     r.now_ms += WRITE_LIFE_MS;
     rig_answer(&r, &r.last, DKV_TOO_LATE);
     ck_assert_uint_eq(p.fired, 0);
+    rig_pass(&r, CLIENT_BACKOFF_MAX_MS);
+    rig_greet(&r, r.last.conn, RIG_CLUSTER);
     ck_assert(rig_until_request(&r));
     ck_assert_uint_eq(r.last.until, rig_node_ms(&r) + WRITE_LIFE_MS);
     rig_answer(&r, &r.last, DKV_OK);
