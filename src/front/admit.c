@@ -106,7 +106,7 @@ static enum memory_level admit_level_of(uint64_t used, uint64_t max)
 
 /* Each level once on the way up, and on the way down when an eighth of the limit more is free than on the way
  * up: at the very limit puts are refused and taken in turns. */
-static void admit_note_memory(struct router *r, uint64_t used)
+void admit_note_memory(struct router *r, uint64_t used)
 {
     static const char *const names[] = {
         [MEMORY_WELL] = "well", [MEMORY_NEAR] = "near", [MEMORY_OVER] = "over"};
@@ -174,6 +174,15 @@ static bool admit_is_new_lock(const struct request *q)
     return q->op == OP_LOCK && q->number == 0;
 }
 
+/* Only writes make a shard forget answers, several each. Where those fill the memory, refusing all writes would
+ * keep it full for ever: so while some are due, the limit is higher by what they take, up to a sixteenth. */
+static uint64_t admit_leeway(const struct router *r, struct replica *replica)
+{
+    uint64_t log_time = replica_log_now(replica, router_now(r));
+    uint64_t answers = state_answers_memory_if_due(replica_state(replica), log_time);
+    return answers < r->config.limits.memory / 16 ? answers : r->config.limits.memory / 16;
+}
+
 bool admit_memory(struct router_call *call, struct replica *replica)
 {
     struct router *r = call->router;
@@ -183,7 +192,7 @@ bool admit_memory(struct router_call *call, struct replica *replica)
         return true;
     }
     uint64_t used = router_memory(r); /* this write is counted in it */
-    bool full = used > r->config.limits.memory;
+    bool full = used > r->config.limits.memory && used - r->config.limits.memory > admit_leeway(r, replica);
     admit_note_memory(r, used);
     r->refused_bytes = full ? call->bytes : 0;
     if (full) {

@@ -26,6 +26,9 @@ uint64_t admit_bytes(const struct request *q);
 /* --max-memory: of what may make the state larger, at the leader. Bodies are checked ones. */
 bool admit_memory(struct router_call *call, struct replica *replica);
 
+/* So many bytes are in use: the log says it if that is near the limit or over it, or no longer. */
+void admit_note_memory(struct router *r, uint64_t used);
+
 /* For the node's health: nothing, or that puts are refused. */
 void admit_look_at_memory(const struct router *r, struct buf *why);
 

@@ -218,6 +218,7 @@ void info_watch_health(struct router *r)
         return;
     }
     told->look_ms = now + HEALTH_LOOK_MS;
+    admit_note_memory(r, router_memory(r)); /* a node that leads nothing admits nothing */
     struct info_check check = {0};
     info_first_failure(r, &check);
     if (check.reason.len == 0) {

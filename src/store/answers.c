@@ -407,6 +407,11 @@ static dkv_err answers_sweep(struct answers *c, uint64_t log_time)
     return err;
 }
 
+uint64_t answers_next_due(const struct answers *c)
+{
+    return c->next_due;
+}
+
 /* ---- looking and keeping ------------------------------------------------------------------------------- */
 
 /* Can the copy be told from a late one, and is it good for no longer than its answer will be kept? */

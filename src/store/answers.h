@@ -47,7 +47,8 @@ dkv_err answers_keep(struct answers *c, const struct write_id *id, uint64_t log_
  * count anew. DKV_MALFORMED: a record that cannot be. DKV_NO_MEMORY. */
 dkv_err answers_loaded(struct answers *c, uint64_t index) MUST_CHECK;
 
-uint64_t answers_count(const struct answers *c);  /* clients that it knows */
-uint64_t answers_memory(const struct answers *c); /* about what they take */
+uint64_t answers_count(const struct answers *c);    /* clients that it knows */
+uint64_t answers_memory(const struct answers *c);   /* about what they take */
+uint64_t answers_next_due(const struct answers *c); /* log time after which a write may forget some */
 
 #endif

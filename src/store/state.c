@@ -222,6 +222,11 @@ uint64_t state_memory(const struct state *s)
            tree_memory(s->locks) + events_memory(s->events) + tree_memory(s->due);
 }
 
+uint64_t state_answers_memory_if_due(const struct state *s, uint64_t log_time)
+{
+    return answers_next_due(s->answers) < log_time ? answers_memory(s->answers) : 0;
+}
+
 /* ---- views -------------------------------------------------------------------------------------------- */
 
 struct state_view *state_view_open(struct state *s)

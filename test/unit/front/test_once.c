@@ -40,6 +40,25 @@ static uint32_t follower(struct world *w)
     return world_leader(w, 1) == 1 ? 2 : 1;
 }
 
+START_TEST(answers_that_fill_the_memory_do_not_keep_it_full_for_ever)
+{
+    struct world *w = running(1, 1);
+    struct router *r = w->hosts[1].router;
+    for (uint32_t i = 0; i < 500; i++) {
+        struct request q = count(w, 1, 1);
+        memcpy(q.id.client, &i, sizeof i);
+        ck_assert_int_ne(counted(w, 1, &q)[0], '!');
+    }
+    router_set_limits(r, &(struct router_limits){.memory = router_memory(r) - 1000});
+    struct request q = count(w, 1, 1);
+    ck_assert_int_eq(counted(w, 1, &q)[0], '!');
+    pass_ms(w, ANSWER_KEPT_MS + 1000);
+    q = count(w, 1, 1);
+    ck_assert_str_eq(counted(w, 1, &q), "501");
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_second_copy_hears_the_answer_to_the_first_at_whatever_node)
 {
     struct world *w = running(3, 1);
@@ -446,6 +465,7 @@ Suite *once_suite(void)
     TCase *t = tcase_create("once");
     tcase_set_timeout(t, 60);
     tcase_add_test(t, a_second_copy_hears_the_answer_to_the_first_at_whatever_node);
+    tcase_add_test(t, answers_that_fill_the_memory_do_not_keep_it_full_for_ever);
     tcase_add_test(t, an_identity_counts_only_as_a_whole);
     tcase_add_test(t, until_is_by_the_clock_of_the_node_asked_and_no_further_than_a_writes_life);
     tcase_add_test(t, a_shard_that_was_idle_for_long_takes_writes_with_identities_at_once);
