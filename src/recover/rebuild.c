@@ -8,6 +8,7 @@
  * In memory are the chosen entries of one directory's journal, and one shard's state. */
 #include "recover/rebuild.h"
 
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "proto/command.h"
@@ -90,7 +91,8 @@ static struct saved *rebuild_saved(void *ctx, uint32_t group)
 
 static dkv_err rebuild_read(struct rebuild_logs *logs, struct disk *journal, struct buf *why)
 {
-    struct saved_groups groups = {.ctx = logs, .find = rebuild_saved, .other = DKV_OK};
+    struct saved_groups groups = {
+        .ctx = logs, .find = rebuild_saved, .other = DKV_OK, .trailing_bytes = SNAPSHOT_TRAILING_BYTES};
     struct journal_replay replay = saved_replay(&groups);
     return journal_read(journal, &replay, why);
 }

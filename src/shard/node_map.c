@@ -306,8 +306,10 @@ static dkv_err replace_check_shard(struct node *n, const struct map_shard *shard
         up += shard->replicas[k].node != node && node_is_up(n, shard->replicas[k].node);
     }
     if (shard->replica_count == 1) {
-        buf_printf(why, "node %s has the only replica of shard %u: nobody could give the data back", name,
-                   shard->id);
+        buf_printf(
+            why,
+            "node %s has the only replica of shard %u: nobody could give the data back; see dkvctl recover",
+            name, shard->id);
         return DKV_BAD_REQUEST;
     }
     if (up <= shard->replica_count / 2) {

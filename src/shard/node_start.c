@@ -298,8 +298,11 @@ static dkv_err node_open_journal(struct node *n, struct buf *why)
         .on_durable = node_on_durable,
         .on_failure = node_on_disk_failure,
     };
-    struct saved_groups groups = {
-        .ctx = n, .find = replay_group, .other = DKV_CORRUPT, .note = node_replay_note};
+    struct saved_groups groups = {.ctx = n,
+                                  .find = replay_group,
+                                  .other = DKV_CORRUPT,
+                                  .trailing_bytes = SNAPSHOT_TRAILING_START_BYTES / (n->seat_count + 1),
+                                  .note = node_replay_note};
     struct journal_replay replay = saved_replay(&groups);
     memcpy(config.incarnation, n->config.incarnation, sizeof config.incarnation);
     return journal_open(&config, &replay, &n->journal, why);

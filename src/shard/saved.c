@@ -73,15 +73,14 @@ static dkv_err saved_on_vote(void *ctx, uint32_t group, uint64_t term, uint64_t 
 
 /* Of the entries before that index keep the last few, for followers a little behind. The journal may have far
  * more of them than a node ever had in memory, in files that it keeps for reuse. */
-static void saved_forget(struct saved *s, uint64_t index)
+static void saved_forget(struct saved *s, uint64_t index, size_t most)
 {
     if (index <= s->first || index - s->first >= s->n) {
         return;
     }
     size_t gone = index - s->first;
     size_t bytes = 0;
-    for (size_t kept = 0; gone > 0 && kept < SNAPSHOT_TRAILING_ENTRIES && bytes < SNAPSHOT_TRAILING_BYTES;
-         kept++) {
+    for (size_t kept = 0; gone > 0 && kept < SNAPSHOT_TRAILING_ENTRIES && bytes < most; kept++) {
         bytes += s->entries[--gone].data.len;
     }
     for (size_t i = 0; i < gone; i++) {
@@ -105,7 +104,7 @@ static dkv_err saved_on_mark(void *ctx, uint32_t group, const struct journal_mar
     if (mark->anew) {
         saved_keep(s, 0);
     }
-    saved_forget(s, mark->index);
+    saved_forget(s, mark->index, g->trailing_bytes);
     s->mark = *mark;
     return DKV_OK;
 }

@@ -36,6 +36,7 @@ struct saved_groups {
     void *ctx;
     struct saved *(*find)(void *ctx, uint32_t group); /* NULL: not one of these */
     dkv_err other;                                    /* what a record of another group comes to */
+    size_t trailing_bytes; /* of each group's entries before its snapshot about so many are kept */
     dkv_err (*note)(void *ctx, uint32_t key, struct slice value); /* as in struct journal_replay, or NULL */
 };
 

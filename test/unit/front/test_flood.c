@@ -209,6 +209,21 @@ START_TEST(many_shards_keep_no_more_log_behind_their_snapshots_than_a_few)
 }
 END_TEST
 
+START_TEST(a_start_keeps_little_of_the_log_behind_the_snapshots)
+{
+    begin_large(16, UINT32_MAX);
+    put_large(256, 4 * SNAPSHOT_TRAILING_START_BYTES);
+    for (uint32_t shard = 1; shard <= 16; shard++) { /* group 0 holds on to the journal */
+        snapshots_ask(world->hosts[1].node->snapshots, shard);
+    }
+    pass_ms(world, 10000);
+    world_kill(world, 1, false);
+    world_start(world, 1);
+    pass_ms(world, 1000);
+    ck_assert_uint_le(logs_in_memory(), SNAPSHOT_TRAILING_START_BYTES + 2 * 16 * LARGE_BYTES);
+}
+END_TEST
+
 START_TEST(a_busy_shard_among_many_keeps_as_much_as_one_of_a_few)
 {
     begin_large(64, UINT32_MAX);
@@ -284,6 +299,7 @@ Suite *flood_suite(void)
     tcase_set_timeout(t, 120);
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, many_shards_keep_no_more_log_behind_their_snapshots_than_a_few);
+    tcase_add_test(t, a_start_keeps_little_of_the_log_behind_the_snapshots);
     tcase_add_test(t, a_busy_shard_among_many_keeps_as_much_as_one_of_a_few);
     tcase_add_test(t, large_entries_that_nobody_lacks_leave_the_memory_before_a_snapshot);
     tcase_add_loop_test(t, entries_that_take_no_room_now_do_not_pile_up_for_the_next_start, 0, 2);

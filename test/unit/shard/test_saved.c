@@ -41,7 +41,7 @@ static struct saved *find_only(void *ctx, uint32_t group)
 
 static dkv_err put_all(struct saved *s, const char *words)
 {
-    struct saved_groups groups = {.ctx = s, .find = find_only};
+    struct saved_groups groups = {.ctx = s, .find = find_only, .trailing_bytes = 4u << 20};
     struct journal_replay replay = saved_replay(&groups);
     char word[16];
     int used = 0;
