@@ -20,9 +20,9 @@
  * shard. When a connection breaks, a node hangs for a third of the timeout, or a shard has no leader, it asks
  * again, there or elsewhere, until the timeout is over. A write keeps its identity meanwhile, so that it is
  * applied once however often it was sent. A call takes at most its timeout, and then it is known whether the
- * write happened, or the error is DKV_UNKNOWN. It keeps to the cluster that it has met first: for one that was
- * recovered or founded anew, open a new client. Where it knows one node alone, it waits for that to the end of
- * a call, and then connects anew.
+ * write happened, or the error is DKV_UNKNOWN. It keeps to the cluster that it has met first: for one that
+ * was recovered or founded anew, open a new client. Where it knows one node alone, it waits for that to the
+ * end of a call, and then connects anew.
  *
  * Threads. A client that was opened without a loop may be used by any number of threads at once; they share
  * its connections, and it has no thread of its own: calls leave and go on only while somebody waits. One on a

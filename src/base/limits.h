@@ -114,14 +114,14 @@
 #define JOURNAL_BACKLOG_BYTES (16u << 20) /* not yet durable; then see replica_is_choked() */
 
 /* snapshots */
-#define SNAPSHOT_BYTES                (64u << 20) /* --snapshot-bytes */
-#define SNAPSHOT_LOG_FACTOR           2u /* the log in memory may be so many times what the journal may hold */
-#define SNAPSHOT_LOG_SHARE            8u    /* with memory short, a log may take this part of its state */
-#define SNAPSHOT_TRAILING_ENTRIES     1024u /* kept in memory behind one, for followers a little behind, */
-#define SNAPSHOT_TRAILING_BYTES       (4u << 20) /* as far as that many average ones take no more than this, */
-#define SNAPSHOT_TRAILING_SHARE       16u /* nor those of all groups more than this part of the memory */
-#define SNAPSHOT_TRAILING_ALL_BYTES   (64u << 20) /* nor, but for those of busy groups, more than this; */
-#define SNAPSHOT_TRAILING_START_BYTES (8u << 20)  /* at a start, which knows no limit of memory yet */
+#define SNAPSHOT_BYTES              (64u << 20) /* --snapshot-bytes */
+#define SNAPSHOT_LOG_FACTOR         2u /* the log in memory may be so many times what the journal may hold */
+#define SNAPSHOT_LOG_SHARE          8u /* with memory short, a log may take this part of its state */
+#define SNAPSHOT_TRAILING_ENTRIES   1024u      /* kept in memory behind one, for followers a little behind, */
+#define SNAPSHOT_TRAILING_BYTES     (4u << 20) /* as far as that many average ones take no more than this, */
+#define SNAPSHOT_TRAILING_SHARE     16u        /* nor those of all groups more than this part of the memory */
+#define SNAPSHOT_TRAILING_ALL_BYTES (64u << 20) /* nor, but for those of busy groups, more than this; */
+#define START_TRAILING_BYTES        (8u << 20)  /* at a start, which knows no limit of memory yet */
 
 #define LOG_SPARE_ENTRIES 4096u       /* applied, yet whole in memory, for followers that come back, */
 #define LOG_SPARE_BYTES   (32u << 20) /* as far as they take no more than this, */

@@ -168,8 +168,8 @@ static bool pool_is_told(const struct address *at, const struct hello *hello)
     return i < hello->endpoint_count;
 }
 
-/* The place for a new endpoint: that of a learned one which is neither told any more nor in use, for nodes move;
- * else the next. CLIENT_ENDPOINTS_MAX: none. */
+/* The place for a new endpoint: that of a learned one which is neither told any more nor in use, for nodes
+ * move; else the next. CLIENT_ENDPOINTS_MAX: none. */
 static size_t pool_find_room(struct client_core *core, const struct hello *hello)
 {
     size_t i = hello == NULL ? core->endpoint_count : core->listed;

@@ -28,8 +28,8 @@ struct crew {
     struct link sleeping;
 };
 
-/* libuv ends the process if there are too few descriptors for its first loop, or if one that it closes is 0, 1
- * or 2. So it is tried first whether there are enough, and those three are occupied meanwhile. */
+/* libuv ends the process if there are too few descriptors for its first loop, or if one that it closes is 0,
+ * 1 or 2. So it is tried first whether there are enough, and those three are occupied meanwhile. */
 static bool crew_make_loop(struct crew *c)
 {
     int held[CREW_DESCRIPTORS];

@@ -174,8 +174,9 @@ static bool admit_is_new_lock(const struct request *q)
     return q->op == OP_LOCK && q->number == 0;
 }
 
-/* Only writes make a shard forget answers, several each. Where those fill the memory, refusing all writes would
- * keep it full for ever: so while some are due, the limit is higher by what they take, up to a sixteenth. */
+/* Only writes make a shard forget answers, several each. Where those fill the memory, refusing all writes
+ * would keep it full for ever: so while some are due, the limit is higher by what they take, up to a
+ * sixteenth. */
 static uint64_t admit_leeway(const struct router *r, struct replica *replica)
 {
     uint64_t log_time = replica_log_now(replica, router_now(r));

@@ -301,7 +301,7 @@ static dkv_err node_open_journal(struct node *n, struct buf *why)
     struct saved_groups groups = {.ctx = n,
                                   .find = replay_group,
                                   .other = DKV_CORRUPT,
-                                  .trailing_bytes = SNAPSHOT_TRAILING_START_BYTES / (n->seat_count + 1),
+                                  .trailing_bytes = START_TRAILING_BYTES / (n->seat_count + 1),
                                   .note = node_replay_note};
     struct journal_replay replay = saved_replay(&groups);
     memcpy(config.incarnation, n->config.incarnation, sizeof config.incarnation);

@@ -649,50 +649,6 @@ START_TEST(the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks)
 }
 END_TEST
 
-/* The leader is asked for a snapshot of 40 MiB while a follower, which is returned, lacks up to 15 MiB. */
-static uint32_t snapshot_ahead_of_a_follower(void)
-{
-    world = running_large(3, SHARD);
-    uint32_t leader = world_leader(world, SHARD);
-    uint32_t slow = leader % 3 + 1;
-    put_noise(world, leader, 160, 256 << 10);
-    world->hosts[slow].write_ms = 2000;
-    put_noise(world, leader, 60, 256 << 10);
-    node_snapshot_now(world->hosts[leader].node, SHARD);
-    return slow;
-}
-
-/* Nothing would ever free it: only what is applied later makes a shard strip its log or take a snapshot. */
-START_TEST(the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory)
-{
-    uint32_t slow = snapshot_ahead_of_a_follower();
-    uint32_t leader = world_leader(world, SHARD);
-    pass_ms(world, 1000);
-    ck_assert_uint_eq(status_at(leader)->snapshot, applied(leader));
-    world->hosts[slow].write_ms = 0;
-    pass_ms(world, 10000);
-    ck_assert_uint_eq(applied(slow), applied(leader));
-    struct group *g = replica_group(node_replica(world->hosts[leader].node, SHARD));
-    ck_assert_uint_le(group_log_bytes(g), SNAPSHOT_TRAILING_BYTES + (256 << 10));
-}
-END_TEST
-
-START_TEST(a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with)
-{
-    uint32_t slow = snapshot_ahead_of_a_follower();
-    uint32_t leader = world_leader(world, SHARD);
-    for (int i = 0; i < 100; i++) {
-        put_noise(world, leader, 1, 8);
-        pass_ms(world, 5);
-    }
-    ck_assert_uint_gt(status_at(leader)->snapshot, status_at(slow)->last + 20);
-    world->hosts[slow].write_ms = 0;
-    pass_ms(world, 5000);
-    ck_assert_uint_eq(applied(slow), applied(leader));
-    ck_assert_uint_eq(status_at(slow)->snapshot, 0);
-}
-END_TEST
-
 START_TEST(a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_leads)
 {
     static char large[VALUE_BYTES_MAX + 1];
@@ -823,8 +779,6 @@ Suite *disks_suite(void)
     tcase_add_loop_test(t, a_leader_whose_disk_is_behind_the_others_takes_snapshots, 0, 10);
     tcase_add_test(t, the_journal_keeps_its_files_for_reuse_until_the_disk_is_full);
     tcase_add_test(t, the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks);
-    tcase_add_test(t, the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory);
-    tcase_add_test(t, a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with);
     tcase_add_test(t, a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_leads);
     tcase_add_test(t, leaders_stay_where_every_disk_is_slow);
     tcase_add_test(t, a_node_whose_last_write_fails_does_not_end_as_if_all_were_well);

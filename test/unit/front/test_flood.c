@@ -212,7 +212,7 @@ END_TEST
 START_TEST(a_start_keeps_little_of_the_log_behind_the_snapshots)
 {
     begin_large(16, UINT32_MAX);
-    put_large(256, 4 * SNAPSHOT_TRAILING_START_BYTES);
+    put_large(256, 4 * START_TRAILING_BYTES);
     for (uint32_t shard = 1; shard <= 16; shard++) { /* group 0 holds on to the journal */
         snapshots_ask(world->hosts[1].node->snapshots, shard);
     }
@@ -220,7 +220,7 @@ START_TEST(a_start_keeps_little_of_the_log_behind_the_snapshots)
     world_kill(world, 1, false);
     world_start(world, 1);
     pass_ms(world, 1000);
-    ck_assert_uint_le(logs_in_memory(), SNAPSHOT_TRAILING_START_BYTES + 2 * 16 * LARGE_BYTES);
+    ck_assert_uint_le(logs_in_memory(), START_TRAILING_BYTES + 2 * 16 * LARGE_BYTES);
 }
 END_TEST
 
@@ -284,6 +284,55 @@ START_TEST(snapshots_of_several_shards_write_about_as_much_as_the_log)
 }
 END_TEST
 
+static const struct group_status *status_at(uint32_t node)
+{
+    return replica_status(node_replica(world->hosts[node].node, 1));
+}
+
+/* The leader is asked for a snapshot of 40 MiB while a follower, which is returned, lacks up to 15 MiB. */
+static uint32_t snapshot_ahead_of_a_follower(void)
+{
+    world = running_large(3, 1);
+    uint32_t leader = world_leader(world, 1);
+    uint32_t slow = leader % 3 + 1;
+    put_noise(world, leader, 160, 256 << 10);
+    world->hosts[slow].write_ms = 2000;
+    put_noise(world, leader, 60, 256 << 10);
+    node_snapshot_now(world->hosts[leader].node, 1);
+    return slow;
+}
+
+/* Nothing would ever free it: only what is applied later makes a shard strip its log or take a snapshot. */
+START_TEST(the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory)
+{
+    uint32_t slow = snapshot_ahead_of_a_follower();
+    uint32_t leader = world_leader(world, 1);
+    pass_ms(world, 1000);
+    ck_assert_uint_eq(status_at(leader)->snapshot, status_at(leader)->applied);
+    world->hosts[slow].write_ms = 0;
+    pass_ms(world, 10000);
+    ck_assert_uint_eq(status_at(slow)->applied, status_at(leader)->applied);
+    struct group *g = replica_group(node_replica(world->hosts[leader].node, 1));
+    ck_assert_uint_le(group_log_bytes(g), SNAPSHOT_TRAILING_BYTES + (256 << 10));
+}
+END_TEST
+
+START_TEST(a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with)
+{
+    uint32_t slow = snapshot_ahead_of_a_follower();
+    uint32_t leader = world_leader(world, 1);
+    for (int i = 0; i < 100; i++) {
+        put_noise(world, leader, 1, 8);
+        pass_ms(world, 5);
+    }
+    ck_assert_uint_gt(status_at(leader)->snapshot, status_at(slow)->last + 20);
+    world->hosts[slow].write_ms = 0;
+    pass_ms(world, 5000);
+    ck_assert_uint_eq(status_at(slow)->applied, status_at(leader)->applied);
+    ck_assert_uint_eq(status_at(slow)->snapshot, 0);
+}
+END_TEST
+
 Suite *flood_suite(void)
 {
     Suite *s = suite_create("flood");
@@ -304,6 +353,8 @@ Suite *flood_suite(void)
     tcase_add_test(t, large_entries_that_nobody_lacks_leave_the_memory_before_a_snapshot);
     tcase_add_loop_test(t, entries_that_take_no_room_now_do_not_pile_up_for_the_next_start, 0, 2);
     tcase_add_test(t, snapshots_of_several_shards_write_about_as_much_as_the_log);
+    tcase_add_test(t, the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory);
+    tcase_add_test(t, a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with);
     suite_add_tcase(s, t);
     return s;
 }
