@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "front/router_internal.h"
 #include "proto/txn.h"
+#include "shard/node_stats.h"
 
 void admit_refuse(struct router_call *call, dkv_err err, struct buf *why)
 {
@@ -174,14 +175,20 @@ static bool admit_is_new_lock(const struct request *q)
     return q->op == OP_LOCK && q->number == 0;
 }
 
+#define LEEWAY_WRITE_BYTES 1024u /* about what four forgotten clients took */
+
 /* Only writes make a shard forget answers, several each. Where those fill the memory, refusing all writes
- * would keep it full for ever: so while some are due, the limit is higher by what they take, up to a
- * sixteenth. */
-static uint64_t admit_leeway(const struct router *r, struct replica *replica)
+ * would keep it full for ever. So while some are due, the limit is higher by what they take if all shards are
+ * like this one; for a write that adds more than it lets go, by a sixteenth at most. */
+static uint64_t admit_leeway(const struct router_call *call, struct replica *replica)
 {
+    const struct router *r = call->router;
+    const struct request *q = &call->request;
     uint64_t log_time = replica_log_now(replica, router_now(r));
-    uint64_t answers = state_answers_memory_if_due(replica_state(replica), log_time);
-    return answers < r->config.limits.memory / 16 ? answers : r->config.limits.memory / 16;
+    uint64_t answers =
+        state_answers_memory_if_due(replica_state(replica), log_time) * node_replica_count(r->config.node);
+    bool is_small = q->key.len + q->value.len <= LEEWAY_WRITE_BYTES && !q->want_previous && q->op != OP_TXN;
+    return is_small || answers < r->config.limits.memory / 16 ? answers : r->config.limits.memory / 16;
 }
 
 bool admit_memory(struct router_call *call, struct replica *replica)
@@ -193,7 +200,8 @@ bool admit_memory(struct router_call *call, struct replica *replica)
         return true;
     }
     uint64_t used = router_memory(r); /* this write is counted in it */
-    bool full = used > r->config.limits.memory && used - r->config.limits.memory > admit_leeway(r, replica);
+    bool full =
+        used > r->config.limits.memory && used - r->config.limits.memory > admit_leeway(call, replica);
     admit_note_memory(r, used);
     r->refused_bytes = full ? call->bytes : 0;
     if (full) {

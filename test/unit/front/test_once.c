@@ -49,7 +49,7 @@ START_TEST(answers_that_fill_the_memory_do_not_keep_it_full_for_ever)
         memcpy(q.id.client, &i, sizeof i);
         ck_assert_int_ne(counted(w, 1, &q)[0], '!');
     }
-    router_set_limits(r, &(struct router_limits){.memory = router_memory(r) - 1000});
+    router_set_limits(r, &(struct router_limits){.memory = router_memory(r) / 4 * 3});
     struct request q = count(w, 1, 1);
     ck_assert_int_eq(counted(w, 1, &q)[0], '!');
     pass_ms(w, ANSWER_KEPT_MS + 1000);
