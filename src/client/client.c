@@ -266,7 +266,6 @@ static dkv_err client_take_greeting(struct client_core *core, struct client_conn
     pool_note_greeting(core, conn, &hello);
     conn->clock =
         (struct node_clock){.counts = hello.exactly_once, .node_ms = hello.now, .client_ms = conn->heard_ms};
-    conn->greet_ms = conn->heard_ms + CLIENT_CLOCK_MS;
     conn->has_greeted = true;
     core->failures = pool_is_home(core, conn) ? 0 : core->failures;
     if (!core->last_is_answer) { /* else it says why the calls that it was about still wait */
@@ -280,7 +279,8 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
                                const struct reply *rep)
 {
     pool_note_answer(core, call, rep, conn->heard_ms);
-    if (rep->err == DKV_TOO_LATE && call->counts && call->clock_ms == conn->clock.client_ms) {
+    if (rep->err == DKV_TOO_LATE && conn->state == CONN_UP && call->counts &&
+        call->clock_ms == conn->clock.client_ms) {
         conn->greet_ms = 0;
     }
     if (!client_may_repeat(call, rep, conn->heard_ms)) {
@@ -350,11 +350,6 @@ void client_core_on_bytes(struct client_core *core, unsigned conn_no, struct sli
     if (conn->state == CONN_NONE) {
         return; /* what came before was rubbish, and more of it was in the socket already */
     }
-    if (conn->state == CONN_GREETING && now_ms > conn->heard_ms + CLIENT_PATIENCE_MAX_MS) {
-        /* It may have lain here while nobody ran the loop: the time that it tells would be far behind. */
-        client_lost(core, conn, "its greeting came too late", now_ms);
-        return;
-    }
     conn->heard_ms = now_ms;
     bool kept = conn->in.len > 0;
     if (kept) {
@@ -373,17 +368,18 @@ void client_core_on_bytes(struct client_core *core, unsigned conn_no, struct sli
     }
 }
 
-static void client_greet(struct client_core *core, struct client_conn *conn)
+/* The age of the answer counts from now: it may lie unread while nobody runs the loop. */
+static void client_greet(struct client_core *core, struct client_conn *conn, uint64_t now_ms)
 {
     pool_move(conn, CONN_GREETING);
+    conn->greet_ms = now_ms + CLIENT_CLOCK_MS;
     conn->hello_id = ++core->last_id;
     native_put_request(&conn->out, conn->hello_id, &(struct request){.op = OP_HELLO});
 }
 
 void client_core_on_connected(struct client_core *core, unsigned conn_no, uint64_t now_ms)
 {
-    (void)now_ms; /* greeting shares the patience of dialing */
-    client_greet(core, &core->conns[conn_no]);
+    client_greet(core, &core->conns[conn_no], now_ms); /* within the patience of dialing */
 }
 
 void client_core_on_closed(struct client_core *core, unsigned conn_no, const char *why, uint64_t now_ms)
@@ -415,6 +411,16 @@ static void client_note_silence(struct client_core *core, const struct client_ca
     }
 }
 
+/* The same of one that is silent about its clock, for which a write has waited. It may end any call. */
+static void client_note_no_clock(struct client_core *core, uint64_t now_ms)
+{
+    struct client_conn *conn = pool_home(core);
+    if (conn != NULL && conn->state == CONN_GREETING && conn->has_greeted && !core->stopped &&
+        now_ms >= conn->heard_ms + CLIENT_PATIENCE_MIN_MS) {
+        client_lost(core, conn, "does not answer", now_ms);
+    }
+}
+
 static void client_expire(struct client_core *core, struct client_call *call, uint64_t now_ms)
 {
     if (call->flying) {
@@ -431,6 +437,7 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
     } else {
         client_lose(core, call, "no answer in time");
     }
+    client_note_no_clock(core, now_ms);
 }
 
 /* How long it may be silent. From the third node on that its oldest call is sent to, twice as long at each:
@@ -556,7 +563,7 @@ static bool client_send_to(struct client_core *core, struct client_conn *conn, s
                     "this needs all nodes to run a version of feature level 3, and one is older");
     } else if (conn->clock.counts && op_is_write(call->request.op) && now_ms >= conn->greet_ms) {
         conn->heard_ms = now_ms;
-        client_greet(core, conn);
+        client_greet(core, conn, now_ms);
         return buf_ok(&conn->out);
     } else if (identity_has_room(&core->identity, call)) {
         return client_send_one(core, conn, call, now_ms);

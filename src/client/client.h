@@ -17,7 +17,8 @@
  * (struct write_id). Else, and at the deadline, a write that was sent and not answered is DKV_UNKNOWN, and so
  * it is WRITE_LIFE_MS after a copy of which nobody knows was sent: the shard may forget it then. An endpoint
  * that leaves requests unanswered for a third of the timeout (2 s at most) is left for the next one: its
- * reads move, and its writes where they may be repeated.
+ * reads move, and its writes where they may be repeated. The only one is dialed anew when a call has ended
+ * so.
  *
  * A client that is direct learns which node leads which shard, once answers have come by way of others a few
  * times, and asks that one first; what comes to nothing there goes on as above.
@@ -44,7 +45,7 @@ struct client_config {
     size_t endpoint_count;
     uint64_t timeout_ms; /* of a call, with all its retries */
     size_t first;        /* which endpoint to prefer; modulo their number */
-    bool learn;          /* ask the first node that answers for the other endpoints */
+    bool learn;          /* take the other endpoints from what nodes say in their greetings */
     bool direct;         /* connect also to the nodes that lead, and send them what is theirs */
 };
 

@@ -13,6 +13,7 @@
  * it owes has been answered.
  *
  *   NONE -> DIALING -> GREETING -> UP -> LEAVING -> NONE     (and to NONE from everywhere, when it breaks)
+ *                          ^--------'                        (for the node's clock, with calls in flight)
  *
  * Invariants:
  *   1. a call is in exactly one of: refused, waiting, in flight on one connection; and always in order;
@@ -54,7 +55,7 @@ struct client_conn {
     bool dial;   /* for output: dial endpoint */
     bool hangup; /* for output */
     size_t endpoint;
-    uint64_t heard_ms; /* last sign of life; while dialing and greeting: its begin */
+    uint64_t heard_ms; /* last sign of life, or when one was first expected */
     struct link inflight;
     struct buf out; /* not yet taken by the transport */
     struct buf in;  /* the beginning of an answer */

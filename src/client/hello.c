@@ -37,3 +37,13 @@ dkv_err hello_decode(struct pack_doc *doc, struct slice body, struct hello *out)
     hello_take_endpoints(pack_find(map, "endpoints"), out);
     return DKV_OK;
 }
+
+static bool hello_is_local(const struct address *at)
+{
+    return text_is_loopback(at) || text_is_wildcard(at);
+}
+
+bool hello_may_lead_there(const struct address *told, const struct address *teller)
+{
+    return !hello_is_local(told) || hello_is_local(teller);
+}

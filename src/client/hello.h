@@ -19,4 +19,8 @@ struct hello {
 /* Endpoints that are no addresses, and those past NODES_MAX, are left out. DKV_MALFORMED, DKV_NO_MEMORY. */
 dkv_err hello_decode(struct pack_doc *doc, struct slice body, struct hello *out) MUST_CHECK;
 
+/* Can a client use an address that it was told at another one? Not if another machine speaks of "this
+ * machine": that would lead to whatever runs on ours. */
+bool hello_may_lead_there(const struct address *told, const struct address *teller);
+
 #endif

@@ -146,19 +146,6 @@ static size_t pool_find_address(const struct client_core *core, const struct add
     return CLIENT_ENDPOINTS_MAX;
 }
 
-static bool pool_is_local(const struct address *at)
-{
-    return text_is_loopback(at) || text_is_wildcard(at);
-}
-
-/* What another machine says of "this machine" would lead to whatever runs on ours. */
-static bool pool_is_new(const struct client_core *core, const struct address *at,
-                        const struct address *teller)
-{
-    return core->learn && pool_find_address(core, at) == CLIENT_ENDPOINTS_MAX &&
-           (!pool_is_local(at) || pool_is_local(teller));
-}
-
 static bool pool_is_told(const struct address *at, const struct hello *hello)
 {
     size_t i = 0;
@@ -184,7 +171,9 @@ static size_t pool_find_room(struct client_core *core, const struct hello *hello
 static void pool_learn(struct client_core *core, const struct address *at, const struct address *teller,
                        const struct hello *hello)
 {
-    size_t i = pool_is_new(core, at, teller) ? pool_find_room(core, hello) : CLIENT_ENDPOINTS_MAX;
+    bool is_new = core->learn && hello_may_lead_there(at, teller) &&
+                  pool_find_address(core, at) == CLIENT_ENDPOINTS_MAX;
+    size_t i = is_new ? pool_find_room(core, hello) : CLIENT_ENDPOINTS_MAX;
     if (i < CLIENT_ENDPOINTS_MAX) {
         core->endpoints[i] = (struct client_endpoint){.at = *at};
         core->endpoint_count += i == core->endpoint_count;
@@ -195,7 +184,8 @@ void pool_note_greeting(struct client_core *core, const struct client_conn *conn
 {
     struct client_endpoint *endpoint = &core->endpoints[conn->endpoint];
     struct slice node = hello->node;
-    for (size_t i = 0; i < hello->endpoint_count; i++) {
+    bool is_alone = hello->endpoint_count == 1; /* that would be this node under another name */
+    for (size_t i = 0; i < hello->endpoint_count && !is_alone; i++) {
         pool_learn(core, &hello->endpoints[i], &endpoint->at, hello);
     }
     snprintf(endpoint->node, sizeof endpoint->node, "%.*s", (int)node.len, (const char *)node.data);

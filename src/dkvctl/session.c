@@ -316,7 +316,7 @@ size_t session_endpoints(struct ctl *ctl, struct address *out, size_t max, size_
     bool told = doc != NULL && session_call(ctl, &(struct request){.op = OP_HELLO}, &rep) == DKV_OK &&
                 hello_decode(doc, rep.value, &hello) == DKV_OK;
     for (size_t i = 0; told && i < hello.endpoint_count && n < max; i++) {
-        if (!session_has(out, n, &hello.endpoints[i])) {
+        if (!session_has(out, n, &hello.endpoints[i]) && hello_may_lead_there(&hello.endpoints[i], &out[0])) {
             out[n++] = hello.endpoints[i];
         }
     }

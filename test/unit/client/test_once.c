@@ -235,8 +235,28 @@ START_TEST(the_time_of_a_greeting_that_lay_unread_is_not_believed)
     rig_greet(&r, r.last_dialed, RIG_CLUSTER);
     rig_tick(&r);
     ck_assert_uint_eq(r.requests, 0);
+    rig_greet(&r, r.last_dialed, RIG_CLUSTER);
+    ck_assert(rig_until_request(&r));
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(a_node_that_hangs_when_it_is_asked_for_its_clock_is_left_after_one_short_call)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, RIG_ENDPOINTS);
+    probe_put(&r, &p, 0);
     rig_come_up(&r);
     ck_assert(rig_until_request(&r));
+    rig_answer(&r, &r.last, DKV_OK);
+    r.now_ms += CLIENT_CLOCK_MS;
+    probe_put(&r, &p, 100);
+    rig_pass(&r, 100);
+    ck_assert_int_eq(p.err, DKV_UNAVAILABLE);
+    probe_put(&r, &p, 100);
+    rig_pass(&r, 50);
+    ck_assert_uint_eq(r.conns[r.last_dialed].endpoint, 1);
     rig_fini(&r);
 }
 END_TEST
@@ -542,6 +562,7 @@ Suite *once_suite(void)
     tcase_add_test(t, until_is_by_the_clock_of_the_node_asked_and_new_for_each_copy);
     tcase_add_loop_test(t, an_old_clock_is_asked_for_again_before_a_write_and_when_one_is_too_late, 0, 2);
     tcase_add_test(t, the_time_of_a_greeting_that_lay_unread_is_not_believed);
+    tcase_add_test(t, a_node_that_hangs_when_it_is_asked_for_its_clock_is_left_after_one_short_call);
     tcase_add_test(t, the_only_endpoint_is_dialed_again_when_its_connection_is_mute);
     tcase_add_test(t, too_late_is_repeated_when_the_time_was_over);
     tcase_add_loop_test(t, no_key_of_an_mput_in_doubt_is_said_not_to_be_applied, 0, 2);
