@@ -358,6 +358,32 @@ START_TEST(a_sample_grows_with_what_it_counts)
 }
 END_TEST
 
+static bool is_elected(uint32_t id)
+{
+    return world->hosts[id].up &&
+           replica_status(node_replica(world->hosts[id].node, SHARD))->role == ROLE_LEADER;
+}
+
+START_TEST(a_leader_that_cannot_commit_counts_as_none)
+{
+    begin(false);
+    world_kill(world, world_leader(world, SHARD), false);
+    while (!is_elected(here)) {
+        world_step(world, world->now_ms + 1);
+        here = here % NODES + 1;
+    }
+    for (uint32_t id = 1; id <= NODES; id++) {
+        world->hosts[id].pause_until = id == here ? 0 : world->now_ms + 500;
+    }
+    uint64_t without = sum("dkv_shards_without_leader", "") / 1000;
+    for (uint32_t shard = 0; shard <= 2; shard++) {
+        without -= node_leader(world->hosts[here].node, shard) == 0;
+    }
+    ck_assert(is_elected(here));
+    ck_assert_uint_ge(without, 1);
+}
+END_TEST
+
 START_TEST(a_refused_or_failed_request_does_not_count_as_well_done)
 {
     struct request q = get("nothing", READ_LINEARIZABLE);
@@ -490,6 +516,7 @@ Suite *metrics_suite(void)
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_loop_test(t, a_sample_grows_with_what_it_counts, 0, (int)(sizeof cases / sizeof cases[0]));
     tcase_add_test(t, a_refused_or_failed_request_does_not_count_as_well_done);
+    tcase_add_test(t, a_leader_that_cannot_commit_counts_as_none);
     tcase_add_test(t, a_request_that_was_passed_on_counts_where_it_came_in);
     tcase_add_test(t, the_text_is_what_prometheus_reads);
     tcase_add_test(t, buckets_add_up_to_the_count);
