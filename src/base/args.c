@@ -20,15 +20,9 @@ static dkv_err args_store_switch(const struct arg *row, struct slice value)
 
 static dkv_err args_store_number(const struct arg *row, struct slice value)
 {
-    dkv_err err = text_parse_u64(value, row->number);
-    return err == DKV_OK && row->no_max && *row->number == UINT64_MAX ? DKV_CONFIG : err;
-}
-
-/* UINT64_MAX is refused, so that it can stand for "not given". */
-static dkv_err args_store_duration(const struct arg *row, struct slice value)
-{
-    dkv_err err = text_parse_duration(value, row->number);
-    return err == DKV_OK && *row->number == UINT64_MAX ? DKV_CONFIG : err;
+    bool is_time = row->kind == ARG_DURATION;
+    dkv_err err = is_time ? text_parse_duration(value, row->number) : text_parse_u64(value, row->number);
+    return err == DKV_OK && (is_time || row->no_max) && *row->number == UINT64_MAX ? DKV_CONFIG : err;
 }
 
 static dkv_err args_store(const struct arg *row, const char *text)
@@ -41,9 +35,8 @@ static dkv_err args_store(const struct arg *row, const char *text)
         *row->text = text;
         return DKV_OK;
     case ARG_U64:
-        return args_store_number(row, value);
     case ARG_DURATION:
-        return args_store_duration(row, value);
+        return args_store_number(row, value);
     case ARG_SIZE:
         return text_parse_size(value, row->number);
     }

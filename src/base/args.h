@@ -27,7 +27,7 @@ struct arg {
     bool *on;           /* ARG_SWITCH */
     const char **text;  /* ARG_TEXT: borrowed from argv, the environment or the file's text */
     uint64_t *number;   /* ARG_U64, ARG_DURATION (ms), ARG_SIZE (bytes) */
-    bool no_max;        /* ARG_U64: UINT64_MAX is refused, so that it can stand for "not given" */
+    bool no_max;        /* ARG_U64: refuse UINT64_MAX, as of any duration: it stands for "not given" */
     bool no_env;        /* not readable from the environment */
     bool no_file;       /* not readable from a file */
 };

@@ -5,6 +5,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <strings.h>
 
 /* No locale: the classes of ctype.h change with it. */
@@ -177,10 +178,12 @@ dkv_err text_parse_addresses(struct slice s, struct address *out, size_t most, s
     return more ? DKV_CONFIG : DKV_OK;
 }
 
-void text_format_address(const struct address *a, struct buf *out)
+struct address_text text_of_address(const struct address *a)
 {
+    struct address_text out;
     bool bracketed = strchr(a->host, ':') != NULL;
-    buf_printf(out, bracketed ? "[%s]:%u" : "%s:%u", a->host, (unsigned)a->port);
+    snprintf(out.text, sizeof out.text, bracketed ? "[%s]:%u" : "%s:%u", a->host, (unsigned)a->port);
+    return out;
 }
 
 bool text_is_loopback(const struct address *a)

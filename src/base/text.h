@@ -38,8 +38,12 @@ dkv_err text_parse_address(struct slice s, struct address *out) MUST_CHECK;
 /* At least one and at most `most` of them, with commas between. */
 dkv_err text_parse_addresses(struct slice s, struct address *out, size_t most, size_t *n) MUST_CHECK;
 
-/* As text_parse_address() takes it. */
-void text_format_address(const struct address *a, struct buf *out);
+struct address_text {
+    char text[ADDRESS_MAX + sizeof "[]:65535"];
+};
+
+/* As text_parse_address() takes it. A value, so that text_of_address(a).text may stand among arguments. */
+struct address_text text_of_address(const struct address *a);
 
 /* 127.0.0.0/8, ::1 or "localhost". */
 bool text_is_loopback(const struct address *a);

@@ -47,9 +47,8 @@ static uint64_t client_backoff_ms(struct client_core *core, unsigned failures)
 static void client_say_where(const struct address *at, struct slice what, const char *more,
                              char out[CLIENT_WHY_BYTES])
 {
-    bool is_v6 = strchr(at->host, ':') != NULL;
-    snprintf(out, CLIENT_WHY_BYTES, "%s%s%s:%u: %.*s%s", is_v6 ? "[" : "", at->host, is_v6 ? "]" : "",
-             (unsigned)at->port, (int)what.len, (const char *)what.data, more);
+    snprintf(out, CLIENT_WHY_BYTES, "%s: %.*s%s", text_of_address(at).text, (int)what.len,
+             (const char *)what.data, more);
 }
 
 /* What went wrong at an endpoint: trouble with the connection, or what the node there said. */

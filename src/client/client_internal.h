@@ -43,9 +43,10 @@
 #define CLIENT_WHY_BYTES       384u
 #define CLIENT_DETOURS         4u /* answers that came by way of another node, before the map is asked for */
 #define CLIENT_MAP_MS          5000u /* it is not asked for more often */
-#define CLIENT_CLOCK_MS                                                                                      \
-    (WRITE_LIFE_MS / 2)      /* a node's clock is believed for: either may drift, or stand still */
-#define CLIENT_SHUN_MS 1000u /* an endpoint where nobody answered is only dialed as home before */
+#define CLIENT_SHUN_MS         1000u /* an endpoint where nobody answered is only dialed as home before */
+
+/* For so long a node's clock is believed: it or ours may drift, or stand still. */
+#define CLIENT_CLOCK_MS (WRITE_LIFE_MS / 2)
 
 enum client_conn_state { CONN_NONE, CONN_DIALING, CONN_GREETING, CONN_UP, CONN_LEAVING };
 #define CONN_STATES 5

@@ -229,7 +229,7 @@ static void watch_missed(struct watching *w)
     }
     if (session_now_us() >= w->quiet_until_us) {
         struct buf why = {0};
-        text_escape(slice_or(w->reply.detail, err_text(w->reply.err)), SIZE_MAX, &why);
+        out_put_detail(slice_or(w->reply.detail, err_text(w->reply.err)), &why);
         out_note(w->ctl, "watch: %s; trying again", buf_text(&why));
         buf_fini(&why);
         w->quiet_until_us = session_now_us() + TELL_AGAIN_US;

@@ -134,8 +134,7 @@ void out_note(const struct ctl *ctl, const char *format, ...)
     va_end(args);
 }
 
-/* It is a sentence, in which names are quoted and escaped already; nothing in it may steer a terminal. */
-static void out_put_detail(struct slice s, struct buf *out)
+void out_put_detail(struct slice s, struct buf *out)
 {
     for (size_t i = 0; i < s.len && i < OUT_SHOWN_MAX; i++) {
         if (s.data[i] < ' ' || s.data[i] > '~') {

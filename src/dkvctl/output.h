@@ -48,6 +48,10 @@ void out_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* The same, unless --quiet. */
 void out_note(const struct ctl *ctl, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* A reply's detail is a sentence, in which names are quoted and escaped already. Append it so that nothing in
+ * it can steer a terminal. */
+void out_put_detail(struct slice s, struct buf *out);
+
 /* Say that what failed, with the reply's detail. Returns the exit code. */
 int out_failed(const char *what, const struct reply *rep);
 

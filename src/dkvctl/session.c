@@ -167,7 +167,7 @@ void session_trace(const struct ctl *ctl, const struct client_call *call, uint64
         buf_printf(&text, "trace: op=%s outcome=\"%s\" endpoint=", op_name(call->request.op),
                    err_text(rep->err));
         if (call->endpoint != NULL) {
-            text_format_address(call->endpoint, &text);
+            buf_put_text(&text, text_of_address(call->endpoint).text);
         }
         buf_put_text(&text, " node=");
         text_escape(rep->node, NODE_NAME_MAX, &text);
@@ -182,9 +182,9 @@ void session_trace(const struct ctl *ctl, const struct client_call *call, uint64
         buf_fini(&text);
     } else if (ctl->verbose && call->attempts > 1) {
         bool given_up = rep->err == DKV_UNAVAILABLE || rep->err == DKV_UNKNOWN;
-        out_note(ctl, "%s was %s attempt %u, %s %s:%u", op_name(call->request.op),
+        out_note(ctl, "%s was %s attempt %u, %s %s", op_name(call->request.op),
                  given_up ? "given up after" : "answered at", call->attempts, given_up ? "at" : "by",
-                 call->endpoint->host, (unsigned)call->endpoint->port);
+                 text_of_address(call->endpoint).text);
     }
 }
 

@@ -509,7 +509,7 @@ static int server_listened(dkv_err err, const char *what, const struct address *
     if (err == DKV_OK) {
         return 0;
     }
-    log_error("event=start_failed reason=\"cannot listen on --%s %s:%u: %s\"", what, at->host, at->port,
+    log_error("event=start_failed reason=\"cannot listen on --%s %s: %s\"", what, text_of_address(at).text,
               err_text(err));
     return err == DKV_ADDRESS_IN_USE ? EXIT_IN_USE : err == DKV_CONFIG ? EXIT_CONFIG : EXIT_ERROR;
 }
@@ -636,9 +636,9 @@ int server_run(int argc, char **argv, struct options *options)
         server_give_up(&s);
         return code;
     }
-    log_info("event=started node=%s http=%s:%u client=%s:%u peer=%s:%u shards=%u cluster=%016llx version=%s",
-             options->name, options->http.host, options->http.port, options->client.host,
-             options->client.port, options->peer.host, options->peer.port, options->map->shard_count - 1,
+    log_info("event=started node=%s http=%s client=%s peer=%s shards=%u cluster=%016llx version=%s",
+             options->name, text_of_address(&options->http).text, text_of_address(&options->client).text,
+             text_of_address(&options->peer).text, options->map->shard_count - 1,
              (unsigned long long)options->map->cluster, DKV_VERSION);
     net_on_signal(s.net, server_on_signal, &s);
     net_on_turn(s.net, server_on_turn, &s);

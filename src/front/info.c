@@ -52,8 +52,6 @@ void info_hello(struct router_call *call, const char *version)
 
 static void info_member(struct buf *body, struct node *n, const struct map_node *node)
 {
-    struct buf address = {0};
-    text_format_address(&node->peer, &address);
     pack_put_map(body, 7);
     pack_put_str(body, "life");
     pack_put_u64(body, node->life);
@@ -62,14 +60,13 @@ static void info_member(struct buf *body, struct node *n, const struct map_node 
     pack_put_str(body, "name");
     pack_put_str(body, node->name);
     pack_put_str(body, "peer");
-    pack_put_text(body, buf_slice(&address));
+    pack_put_str(body, text_of_address(&node->peer).text);
     pack_put_str(body, "client");
     pack_put_str(body, node_client(n, node->id));
     pack_put_str(body, "http");
     pack_put_str(body, node_http(n, node->id));
     pack_put_str(body, "up");
     pack_put_bool(body, node->id == node_self(n) || peers_up(node_peers(n), node->id));
-    buf_fini(&address);
 }
 
 void info_members(struct router_call *call)

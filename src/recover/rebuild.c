@@ -29,8 +29,7 @@ void rebuild_put_nodes(const struct plan *p, struct buf *out)
     for (size_t i = 0; i < p->n; i++) {
         if (plan_is_current(p, i)) {
             const struct map_node *node = map_node(p->map, p->at[i].node);
-            buf_printf(out, "%s%s=", between, node->name);
-            text_format_address(&node->peer, out);
+            buf_printf(out, "%s%s=%s", between, node->name, text_of_address(&node->peer).text);
             between = ",";
         }
     }

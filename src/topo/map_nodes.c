@@ -99,8 +99,5 @@ dkv_err map_parse_nodes(struct slice text, struct map *map, struct buf *why)
 void map_put_node(const struct map_node *node, struct buf *out)
 {
     buf_put_blob(out, slice_str(node->name));
-    size_t at = out->len;
-    buf_put_u32(out, 0); /* the length, known only behind the text */
-    text_format_address(&node->peer, out);
-    buf_patch_u32(out, at, (uint32_t)(out->len - at - 4));
+    buf_put_blob(out, slice_str(text_of_address(&node->peer).text));
 }

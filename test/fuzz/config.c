@@ -15,16 +15,13 @@ static void config_try_address(struct slice value)
 {
     struct address a;
     struct address again;
-    struct buf text = {0};
     if (text_parse_address(value, &a) == DKV_OK) {
         ensure(a.port > 0);
         ensure(strnlen(a.host, sizeof a.host) <= ADDRESS_MAX);
         (void)text_is_loopback(&a);
-        text_format_address(&a, &text);
-        ensure(text_parse_address(buf_slice(&text), &again) == DKV_OK);
+        ensure(text_parse_address(slice_str(text_of_address(&a).text), &again) == DKV_OK);
         ensure(strcmp(a.host, again.host) == 0 && a.port == again.port);
     }
-    buf_fini(&text);
 }
 
 static void config_try_bytes(struct slice value)

@@ -175,6 +175,8 @@ static const struct {
     {"--shards=-1", "--shards: \"-1\" is not a whole number"},
     {"--shards 0x8", "--shards: \"0x8\" is not a whole number"},
     {"--timeout 5", "--timeout: \"5\" is not a duration such as 250ms, 5s, 2m or 1h"},
+    {"--timeout 18446744073709551615ms",
+     "--timeout: \"18446744073709551615ms\" is not a duration such as 250ms, 5s, 2m or 1h"},
     {"--timeout -v", "--timeout: \"-v\" is not a duration such as 250ms, 5s, 2m or 1h"},
     {"--max-value=1KiB", "--max-value: \"1KiB\" is not a size such as 4096, 64K, 1M or 2G"},
 };

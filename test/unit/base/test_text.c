@@ -220,10 +220,8 @@ START_TEST(addresses_are_a_host_and_a_port)
     ck_assert_msg(err == DKV_OK, "\"%s\"", address_cases[_i].text);
     ck_assert_str_eq(address.host, host);
     ck_assert_uint_eq(address.port, address_cases[_i].port);
-    struct buf again = {0};
-    text_format_address(&address, &again);
-    ck_assert(slice_eq(buf_slice(&again), slice_str(address_cases[_i].text)));
-    buf_fini(&again);
+    struct address_text again = text_of_address(&address);
+    ck_assert_str_eq(again.text, address_cases[_i].text);
 }
 END_TEST
 
