@@ -26,7 +26,8 @@ dkv_err promise_take(struct router_call *call)
         token_fini(&p->seen); /* it says nothing here, nor may it where it is passed on or logged */
         call->request.token = (struct slice){0};
     }
-    return err;
+    uint32_t last = p->seen.n == 0 ? 0 : p->seen.place[p->seen.n - 1].shard;
+    return last < node_map(router_node(call->router))->shard_count ? err : DKV_MALFORMED;
 }
 
 static uint64_t later(uint64_t a, uint64_t b)

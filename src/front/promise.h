@@ -31,7 +31,8 @@ uint16_t promise_cluster(const struct router_call *call);
 
 /* Take the token that the asker brought; at a second attempt nothing happens. One of another cluster says
  * nothing here and is taken out of the request. That holds when this cluster was made of what was left of
- * that one (dkvctl recover), too: all its replicas begin with all of that. DKV_MALFORMED. */
+ * that one (dkvctl recover), too: all its replicas begin with all of that. DKV_MALFORMED, also if it names a
+ * shard that there is not: a write would leave that in the token of every later reader. */
 dkv_err promise_take(struct router_call *call) MUST_CHECK;
 
 /* The state of that replica, as it is now, makes the answer. */

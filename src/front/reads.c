@@ -16,20 +16,15 @@
 
 /* ---- tokens ------------------------------------------------------------------------------------------- */
 
-/* Its indexes are of a map that this node does not know yet. */
-static void reads_wait_for_map(struct router_call *call)
+static bool reads_token_is_newer(const struct router_call *call)
 {
-    struct node *n = call->router->config.node;
-    struct buf why = {0};
-    if (router_now(call->router) < call->patience_ms) {
-        node_refresh_map(n);
-        router_wait(call);
-        return;
-    }
-    buf_printf(&why, "the token is of map epoch %llu: node %s knows of %llu",
-               (unsigned long long)call->promise.seen.epoch, node_name(n),
-               (unsigned long long)node_map(n)->epoch);
-    admit_refuse(call, DKV_UNAVAILABLE, &why);
+    return call->promise.seen.epoch > node_map(router_node(call->router))->epoch;
+}
+
+/* It does not say which index is enough, or in the terms of a map that this node does not know. */
+static bool reads_token_is_vague(const struct router_call *call)
+{
+    return call->promise.seen.now || reads_token_is_newer(call);
 }
 
 bool reads_take_token(struct router_call *call)
@@ -37,17 +32,12 @@ bool reads_take_token(struct router_call *call)
     dkv_err err = promise_take(call);
     if (err == DKV_MALFORMED) {
         router_fail(call, DKV_BAD_REQUEST, "the session token makes no sense");
-        return false;
-    }
-    if (err != DKV_OK) {
+    } else if (err != DKV_OK) {
         router_fail(call, err, NULL);
-        return false;
+    } else if (reads_token_is_newer(call)) {
+        node_refresh_map(router_node(call->router));
     }
-    if (call->promise.seen.epoch > node_map(call->router->config.node)->epoch) {
-        reads_wait_for_map(call);
-        return false;
-    }
-    return true;
+    return err == DKV_OK;
 }
 
 /* ---- elsewhere ---------------------------------------------------------------------------------------- */
@@ -86,7 +76,7 @@ static void reads_explain(const struct router_call *call, struct buf *why)
 static bool reads_want_now(const struct router_call *call)
 {
     return call->request.consistency == READ_LINEARIZABLE ||
-           (call->request.consistency == READ_SESSION && call->promise.seen.now);
+           (call->request.consistency == READ_SESSION && reads_token_is_vague(call));
 }
 
 /* Nobody else could answer, either: perhaps the replica here can before the patience is at its end. */
@@ -211,7 +201,7 @@ static bool reads_can_stray(const struct router_call *call, const struct replica
 {
     const struct replica *replica = node_replica(call->router->config.node, call->shard);
     bool leads = replica != NULL && replica_status(replica)->role == ROLE_LEADER;
-    bool late = reads_is_late(call) && !call->promise.seen.now;
+    bool late = reads_is_late(call) && !reads_token_is_vague(call);
     return op->wait == WAIT_CONFIRMED ? late || !leads : op->wait != WAIT_INDEX;
 }
 
@@ -262,7 +252,7 @@ static void reads_session(struct router_call *call, struct replica *replica)
 {
     uint64_t lacking = reads_lacking(call, replica);
     bool far = lacking > GROUP_INFLIGHT_ENTRIES; /* it may never come */
-    if (call->promise.seen.now || far || (lacking > 0 && reads_is_late(call))) {
+    if (reads_token_is_vague(call) || far || (lacking > 0 && reads_is_late(call))) {
         reads_wait(call, replica, (struct replica_read){.wait = WAIT_CONFIRMED});
     } else if (lacking > 0) {
         uint64_t index = state_index(replica_state(replica)) + lacking;

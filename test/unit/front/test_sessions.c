@@ -681,7 +681,21 @@ START_TEST(bytes_that_are_no_token_are_refused_before_anything_happens)
 }
 END_TEST
 
-START_TEST(a_token_of_a_newer_map_waits_for_it)
+START_TEST(a_token_of_a_shard_that_there_is_not_is_refused)
+{
+    struct someone r = {.w = running(1, 1)};
+    struct token beyond = {0};
+    token_add(&beyond, (struct token_place){.shard = 2, .index = 1});
+    reader_take(&r, &beyond);
+    struct request q = with_token(&r, put("k", "v"));
+    ask(r.w, 1, &q, &r.a);
+    ck_assert_int_eq(r.a.reply.err, DKV_BAD_REQUEST);
+    world_free(r.w);
+}
+END_TEST
+
+/* The epoch may be false, and a client never forgets it: waiting for that map would end all it does. */
+START_TEST(a_token_of_a_newer_map_costs_a_quorum_until_that_is_here)
 {
     struct someone r = {.w = running(3, 1)};
     struct token later = {.epoch = 2};
@@ -696,18 +710,17 @@ START_TEST(a_token_of_a_newer_map_waits_for_it)
     asked = net_sim_frames(r.w->net, node, 3 - node, FRAME_REQUEST) - asked; /* for a newer map */
     ck_assert_uint_ge(asked, 1);
     ck_assert_uint_le(asked, WORLD_ELECTION_MS / WORLD_HEARTBEAT_MS + 1);
-    ck_assert_int_eq(r.a.reply.err, DKV_UNAVAILABLE);
-    ck_assert_msg(strstr(r.a.detail, "the token is of map epoch 2: node n") != NULL, "%s", r.a.detail);
-    struct asked late = {.call = {.request = with_token(&r, get("k", READ_SESSION)), .cb = asked_done}};
+    ck_assert_str_eq(r.a.value, "v");
+    ck_assert_int_eq(r.a.reply.consistency, READ_LINEARIZABLE);
+    reader_put(&r, node, "k", "w");
     struct request replace = {.op = OP_REPLACE, .key = slice_str("n3"), .timeout_ms = 3000};
-    router_submit(r.w->hosts[node].router, &late.call);
     ask(r.w, 3 - node, &replace, &r.a);
     ck_assert_msg(r.a.reply.err == DKV_OK, "%s", r.a.detail);
     pass_ms(r.w, 100);
-    ck_assert(late.done);
-    ck_assert_int_eq(late.reply.err, DKV_OK);
-    ck_assert_str_eq(late.value, "v");
-    ck_assert_uint_eq(late.reply.epoch, 2);
+    reader_get(&r, node, "k");
+    ck_assert_str_eq(r.a.value, "w");
+    ck_assert_int_eq(r.a.reply.consistency, READ_SESSION);
+    ck_assert_uint_eq(r.a.reply.epoch, 2);
     world_free(r.w);
 }
 END_TEST
@@ -738,7 +751,8 @@ Suite *sessions_suite(void)
     tcase_add_test(t, a_token_beyond_the_log_is_refused_without_a_quorum);
     tcase_add_test(t, a_token_of_another_cluster_says_nothing_here);
     tcase_add_test(t, bytes_that_are_no_token_are_refused_before_anything_happens);
-    tcase_add_test(t, a_token_of_a_newer_map_waits_for_it);
+    tcase_add_test(t, a_token_of_a_shard_that_there_is_not_is_refused);
+    tcase_add_test(t, a_token_of_a_newer_map_costs_a_quorum_until_that_is_here);
     suite_add_tcase(s, t);
     return s;
 }
