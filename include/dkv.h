@@ -133,7 +133,7 @@ dkv_err dkv_join_session(struct dkv *db, const char *text);
 enum dkv_consistency {
     DKV_LINEARIZABLE = 0, /* as of now: everything acknowledged before the call */
     DKV_STALE = 1,        /* what a node has, at once and without a quorum */
-    DKV_SESSION = 2       /* at least as new as all this client has seen */
+    DKV_SESSION = 2       /* at least as new as all this client has read or written; events do not count */
 };
 
 enum dkv_event { DKV_EVENT_PUT = 1, DKV_EVENT_DELETE = 2, DKV_EVENT_EXPIRE = 3 };

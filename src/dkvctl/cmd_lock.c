@@ -11,6 +11,7 @@
 #include "dkvctl/child.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
+#include "dkvctl/seen.h"
 #include "dkvctl/session.h"
 
 #include "base/rng.h"
@@ -248,13 +249,25 @@ static void lock_give_back(struct holder *h)
     }
 }
 
+/* The session goes with the lock: the program sees what the holders before it did, the next what it does. */
+static int lock_run_in_session(struct holder *h)
+{
+    int code = seen_share(h->ctl);
+    if (code != 0) {
+        return code;
+    }
+    code = lock_run(h);
+    int shared = seen_share(h->ctl);
+    return code != 0 ? code : shared;
+}
+
 static int lock_hold(struct holder *h)
 {
     int code = lock_take(h);
     if (code != CTL_GO) {
         return code;
     }
-    code = lock_run(h);
+    code = lock_run_in_session(h);
     bool lost = h->kill_at_us != 0;
     if (!lost) {
         lock_give_back(h);

@@ -63,7 +63,7 @@ static int seen_read(const struct ctl *ctl, struct token *out)
 }
 
 /* All of it, on the disk. */
-static bool seen_put_file(int fd, struct slice text)
+static bool seen_put_file(int fd, struct slice text, mode_t mode)
 {
     while (text.len > 0) {
         ssize_t n = write(fd, text.data, text.len);
@@ -73,7 +73,7 @@ static bool seen_put_file(int fd, struct slice text)
         size_t done = n < 0 ? 0 : (size_t)n;
         text = slice_of(text.data + done, text.len - done);
     }
-    return fchmod(fd, SEEN_MODE) == 0 && fsync(fd) == 0;
+    return fchmod(fd, mode) == 0 && fsync(fd) == 0;
 }
 
 static bool seen_replace_file(const char *path, struct buf *temporary, struct slice text)
@@ -89,7 +89,8 @@ static bool seen_replace_file(const char *path, struct buf *temporary, struct sl
     if (fd < 0) {
         return false;
     }
-    bool ok = seen_put_file(fd, text);
+    struct stat st;
+    bool ok = seen_put_file(fd, text, stat(path, &st) == 0 ? st.st_mode & 0777u : SEEN_MODE);
     ok = close(fd) == 0 && ok;
     ok = ok && rename(name, path) == 0;
     if (!ok) {
@@ -100,9 +101,14 @@ static bool seen_replace_file(const char *path, struct buf *temporary, struct sl
     return ok;
 }
 
-/* Whether the file can be replaced: else that is said now, and not after a write was done. */
-static int seen_check_folder(const struct ctl *ctl)
+/* Whether the file can be replaced: else that is said now, and not after a write was done. In place of a link
+ * or a device there would be a file. */
+static int seen_check_file(const struct ctl *ctl)
 {
+    struct stat st;
+    if (lstat(ctl->session_text, &st) == 0 && !S_ISREG(st.st_mode)) {
+        return seen_fail(ctl, "is not a regular file", CTL_EXIT_USAGE);
+    }
     char *path = mem_text(slice_str(ctl->session_text));
     if (path == NULL) {
         return out_no_memory();
@@ -171,6 +177,11 @@ int seen_save(struct ctl *ctl)
     return ctl->seen_fd > 0 ? seen_tell(ctl, s) : 0;
 }
 
+int seen_share(struct ctl *ctl)
+{
+    return ctl->seen != NULL && ctl->session_text != NULL ? seen_save_file(ctl, ctl->seen) : 0;
+}
+
 void seen_hear(struct ctl *ctl, int fd)
 {
     struct buf text = {0};
@@ -201,7 +212,7 @@ int seen_open(struct ctl *ctl)
     }
     int code = CTL_GO;
     if (ctl->session_text != NULL) {
-        code = seen_check_folder(ctl);
+        code = seen_check_file(ctl);
         code = code == CTL_GO ? seen_read(ctl, &s->token) : code;
     }
     if (code != CTL_GO) {

@@ -33,6 +33,10 @@ void seen_take(struct ctl *ctl, const struct request *req, const struct reply *r
  * code. */
 int seen_save(struct ctl *ctl);
 
+/* In the middle of a command, for a program that it runs with the same FILE: each gets what the other has
+ * seen. Returns as seen_save(). */
+int seen_share(struct ctl *ctl);
+
 /* For the prompt: take over what a command told. */
 void seen_hear(struct ctl *ctl, int fd);
 

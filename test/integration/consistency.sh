@@ -64,6 +64,8 @@ expect 0 env DKVCTL_SESSION="$DIR/env" "$BIN/dkvctl" -e "$ENDPOINTS" get "$key"
 say "what makes no sense is refused before anything is asked"
 printf 'no token\n' >"$DIR/bad"
 expect 2 ctl --session "$DIR/bad" get "$key"
+ln -s "$session" "$DIR/link"
+expect 2 ctl --session "$DIR/link" get "$key"
 expect 2 ctl -c session --max-stale 1s get "$key"
 expect 2 ctl --max-stale 0s get "$key"
 expect 2 ctl -c sometimes get "$key"
@@ -104,6 +106,9 @@ survivor=$follower
 expect_out newer ctl_at "$survivor" get "$key"
 node_stop "$survivor"
 expect_out OK ctl_but "$survivor" --session "$session" put "$key" newest
+# A lock on another shard hands on what its holder wrote, before the next one's command begins.
+DKVCTL_SESSION=$DIR/holder expect_out OK ctl lock "$other" -- "$BIN/dkvctl" -e "$ENDPOINTS" put "$key" newest
+DKVCTL_SESSION=$DIR/heir expect 0 ctl lock "$other" -- cp "$DIR/heir" "$DIR/handed"
 for name in "${NAMES[@]}"; do
     [[ $name == "$survivor" ]] || node_kill "$name"
 done
@@ -118,6 +123,7 @@ expect 5 ctl_at "$survivor" -t 2s get "$key"
 expect 5 ctl_at "$survivor" -t 3s --max-stale 10s get "$key"
 expect 5 ctl_at "$survivor" -t 3s --session "$session" -c session get "$key"
 [[ $ERR == *"the token has seen entry"* ]] || fail "the refused session read does not say why: $ERR"
+expect 5 ctl_at "$survivor" -t 1s --session "$DIR/handed" -c session get "$key"
 
 say "with the others back, everything works again"
 for name in "${NAMES[@]}"; do
