@@ -313,6 +313,10 @@ static dkv_err txn_text_finish(struct txn_text *t, struct buf *body)
         return txn_text_too_large(t, "bytes of a transaction are at most", TXN_BYTES_MAX);
     }
     dkv_err err = txn_check(buf_since(body, before), &counts, &first);
+    if (err == DKV_TOO_LARGE) { /* all other limits were looked at line by line */
+        return txn_text_too_large(t, "operations of a part with get or incr among put or delete are at most",
+                                  TXN_MIXED_MAX);
+    }
     ensure(err == DKV_OK);
     return err;
 }

@@ -187,6 +187,8 @@ START_TEST(every_limit_holds_to_the_last_one)
     ck_assert_int_eq(parse_many("if\n", TXN_COMPARES_MAX + 1, "exists k\n", "then\n"), DKV_TOO_LARGE);
     ck_assert_int_eq(parse_many("then\n", TXN_OPS_MAX, "get k\n", "else\n"), DKV_OK);
     ck_assert_int_eq(parse_many("then\n", TXN_OPS_MAX + 1, "get k\n", ""), DKV_TOO_LARGE);
+    ck_assert_int_eq(parse_many("then\nget k\n", TXN_MIXED_MAX - 1, "put k v\n", ""), DKV_OK);
+    ck_assert_int_eq(parse_many("then\nget k\n", TXN_MIXED_MAX, "put k v\n", ""), DKV_TOO_LARGE);
     ck_assert_int_eq(parse_many("then\nget ", KEY_BYTES_MAX, "k", "\n"), DKV_OK);
     ck_assert_int_eq(parse_many("then\nget ", KEY_BYTES_MAX + 1, "k", "\n"), DKV_TOO_LARGE);
     ck_assert_int_eq(parse_many("if\nexists ", KEY_BYTES_MAX + 1, "k", "\nthen\n"), DKV_TOO_LARGE);
