@@ -65,11 +65,12 @@ static dkv_err lockfile_lock(int fd, short type, const char *path)
     return errno == EACCES || errno == EAGAIN ? DKV_LOCKED : lockfile_error(path, errno);
 }
 
+/* Cut last: a full disk would not give the file its block back. */
 static dkv_err lockfile_sign(int fd, const char *path)
 {
     char text[64];
     int n = snprintf(text, sizeof text, "%d %" PRIu64 "\n", (int)getpid(), lockfile_start_time(getpid()));
-    if (ftruncate(fd, 0) < 0 || pwrite(fd, text, (size_t)n, 0) != n) {
+    if (pwrite(fd, text, (size_t)n, 0) != n || ftruncate(fd, n) < 0) {
         return lockfile_error(path, errno);
     }
     return DKV_OK;
