@@ -142,6 +142,7 @@
 #define SNAPSHOT_READ_MAX           4u     /* and of these by clients */
 #define SNAPSHOT_RETRY_MS           1000u  /* after a failed write; doubled with each one, up to */
 #define SNAPSHOT_RETRY_MS_MAX       60000u
+#define SNAPSHOT_FAILURES_ILL       3u   /* of one group in a row: then the node is unhealthy */
 #define SNAPSHOT_LOOK_MS            100u /* one that cannot be taken now is looked at again after */
 
 _Static_assert(ANSWER_KEPT_MS > WRITE_LIFE_MS + LOG_TIME_AHEAD_MS,

@@ -177,6 +177,9 @@ static void info_disk(const struct router *r, struct buf *reason)
 {
     struct node *n = router_node(r);
     node_explain_disk(n, reason);
+    if (reason->len == 0) {
+        node_explain_snapshots(n, reason);
+    }
 }
 
 static const struct {

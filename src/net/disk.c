@@ -45,6 +45,7 @@ struct net_file {
     uint64_t end;     /* of a created file: where the next byte goes, */
     uint64_t written; /* and up to where the kernel has written it back */
     bool created;
+    bool counts_links; /* as of the directory */
     uv_work_t work;
     struct disk_write *writing; /* NULL: none pending */
     int write_errno;            /* set by the pool */
@@ -107,6 +108,14 @@ static dkv_err disk_list(struct disk *disk, struct buf *names)
     return buf_ok(names) ? DKV_OK : DKV_NO_MEMORY;
 }
 
+/* It has a name, as far as can be told. Not fstat(): who was told the time of a file makes its next write
+ * note a new one. */
+static bool disk_is_linked(int fd)
+{
+    struct statx st;
+    return statx(fd, "", AT_EMPTY_PATH, STATX_NLINK, &st) < 0 || st.stx_nlink > 0;
+}
+
 static dkv_err disk_open_regular(int dir, const char *name, int *out)
 {
     /* O_NONBLOCK: a pipe put in the file's place must not hang the start. */
@@ -155,6 +164,7 @@ static dkv_err disk_open(struct disk *disk, const char *name, struct disk_file *
         mem_free(f);
         return err;
     }
+    f->counts_links = disk_is_linked(f->fd);
     *out = &f->file;
     return DKV_OK;
 }
@@ -213,6 +223,9 @@ static void disk_on_write_work(uv_work_t *work)
     f->write_errno = disk_pwrite_all(f->fd, f->writing->data, f->writing->offset);
     if (f->write_errno == 0 && fdatasync(f->fd) < 0) {
         f->write_errno = errno;
+    }
+    if (f->write_errno == 0 && f->counts_links && !disk_is_linked(f->fd)) {
+        f->write_errno = ENOENT; /* somebody removed it: what is in it ends with this process */
     }
 }
 
@@ -429,12 +442,6 @@ static dkv_err disk_publish(struct disk_file *file, const char *to)
         return disk_error("publish", to, errno);
     }
     return DKV_OK;
-}
-
-static bool disk_is_linked(int dir)
-{
-    struct stat st;
-    return fstat(dir, &st) < 0 || st.st_nlink > 0;
 }
 
 static dkv_err disk_space(struct disk *disk, struct disk_space *out)

@@ -346,6 +346,11 @@ void node_snapshot_all(struct node *n)
     }
 }
 
+void node_explain_snapshots(const struct node *n, struct buf *out)
+{
+    snapshots_explain(n->snapshots, out);
+}
+
 dkv_err node_read_snapshot(struct node *n, struct snapshot_read *op)
 {
     return n->state == NODE_VOTING ? snapshots_read(n->snapshots, op, node_now(n)) : DKV_NOT_FOUND;

@@ -180,15 +180,15 @@ void node_disown(struct node *n, uint32_t node)
 static void node_refuse_impostor(struct node *n, const struct peer_identity *who, struct handshake *h)
 {
     struct buf detail = {0};
-    buf_printf(
-        &detail,
-        join_is_disowned(&n->join, who->node)
-            ? "the data directory of node %s lacks what the node had acknowledged: it is an older copy, "
-              "or its disk lost what was synced; bring the node back with: dkvctl member replace %s"
-            : "node %s is known with another data directory (incarnation): its disk was lost or "
-              "exchanged, and a lost disk must not vote as its former self; bring the node back with: "
-              "dkvctl member replace %s",
-        who->name, who->name);
+    buf_printf(&detail,
+               join_is_disowned(&n->join, who->node)
+                   ? "the data directory of node %s lacks what the node had acknowledged, or did at an "
+                     "earlier start: it was an older copy, "
+                     "or its disk lost what was synced; bring the node back with: dkvctl member replace %s"
+                   : "node %s is known with another data directory (incarnation): its disk was lost or "
+                     "exchanged, and a lost disk must not vote as its former self; bring the node back with: "
+                     "dkvctl member replace %s",
+               who->name, who->name);
     peers_answer(n->peers, h, DKV_LOCKED, false, buf_slice(&detail));
     buf_fini(&detail);
 }

@@ -184,6 +184,19 @@ void snapshots_have_room(struct snapshots *s)
     s->look_ms = 0;
 }
 
+void snapshots_explain(const struct snapshots *s, struct buf *out)
+{
+    for (uint32_t i = 0; i < s->groups; i++) {
+        if (s->marked[i].failures >= SNAPSHOT_FAILURES_ILL) {
+            buf_printf(
+                out,
+                "the last %u snapshots of shard %u failed, so the journal cannot shrink: the log says why",
+                s->marked[i].failures, i);
+            return;
+        }
+    }
+}
+
 /* ---- start -------------------------------------------------------------------------------------------- */
 
 struct snapshots *snapshots_new(struct node *n)
@@ -238,12 +251,51 @@ static dkv_err snapshots_refuse(const struct snapshots *s, const struct snapfile
         buf_printf(why, "snapshots/%s cannot be read: %s", name, err_text(err));
         return err;
     }
-    buf_printf(why,
-               "snapshots/%s is %s, and the journal's log begins behind it; bring the node back with: dkvctl "
-               "member replace %s",
-               name, err == DKV_NOT_FOUND ? "missing" : "damaged",
-               map_node(s->node->config.map, s->node->config.self)->name);
+    buf_printf(
+        why,
+        "snapshots/%s is %s, and the journal's log begins behind it;%s bring the node back with: dkvctl "
+        "member replace %s",
+        name, err == DKV_NOT_FOUND ? "missing" : "damaged",
+        err == DKV_NOT_FOUND ? " if it is not on a file system that has yet to be mounted," : "",
+        map_node(s->node->config.map, s->node->config.self)->name);
     return DKV_CORRUPT;
+}
+
+/* Does that file show that the journal has lost something? One that no mark names yet may be ahead of the log
+ * only if other replicas have committed it. */
+static bool snapshots_is_ahead(const struct snapshots *s, const struct snapfile_id *id)
+{
+    const struct node *n = s->node;
+    if (id->group >= s->groups || journal_is_new(n->journal)) {
+        return id->group < s->groups;
+    }
+    const struct saved *saved = &n->saved[id->group];
+    bool is_logged = id->index <= saved->mark.index || id->index < saved->first + saved->n;
+    return !is_logged && map_shard(n->config.map, id->group)->replica_count == 1;
+}
+
+/* Else snapshots_tidy() would remove what may be the only copy. */
+static dkv_err snapshots_check_unmarked(const struct snapshots *s, struct buf *why)
+{
+    struct snapfile_id *files = NULL;
+    size_t n = 0;
+    dkv_err err = snapfile_list(s->disk, &files, &n);
+    if (err != DKV_OK) {
+        buf_printf(why, "snapshots cannot be listed: %s", err_text(err));
+    }
+    for (size_t i = 0; i < n && err == DKV_OK; i++) {
+        if (snapshots_is_ahead(s, &files[i])) {
+            char name[SNAPFILE_NAME_BYTES];
+            snapfile_name(&files[i], name);
+            buf_printf(why,
+                       "snapshots/%s has what the journal lacks: the journal is an older copy, or is "
+                       "missing; put back the one that belongs to it",
+                       name);
+            err = DKV_CORRUPT;
+        }
+    }
+    mem_free(files);
+    return err;
 }
 
 dkv_err snapshots_load(struct snapshots *s, struct buf *why)
@@ -261,7 +313,7 @@ dkv_err snapshots_load(struct snapshots *s, struct buf *why)
             return snapshots_refuse(s, &id, err, why);
         }
     }
-    return DKV_OK;
+    return snapshots_check_unmarked(s, why);
 }
 
 struct snapshot_marked *snapshots_marked(const struct snapshots *s, const struct snapfile_id *id)

@@ -37,7 +37,8 @@ struct snapshots; /* opaque */
 struct snapshots *snapshots_new(struct node *n);
 
 /* Start-up, blocks: the state of each group as the journal's last mark of it says, into the node's saved
- * groups. DKV_CORRUPT: a file is missing or damaged; why says which and the way out. DKV_NO_MEMORY. */
+ * groups. DKV_CORRUPT: a file is missing, damaged or ahead of the journal; why says which and the way out.
+ * DKV_NO_MEMORY. */
 dkv_err snapshots_load(struct snapshots *s, struct buf *why) MUST_CHECK;
 
 /* Start-up, blocks: what was replayed is durable now, so files that no mark names can go. */
@@ -58,6 +59,9 @@ dkv_err snapshots_read(struct snapshots *s, struct snapshot_read *op, uint64_t n
 /* Take one of that group, or of all, as soon as possible. */
 void snapshots_ask(struct snapshots *s, uint32_t group);
 void snapshots_ask_all(struct snapshots *s);
+
+/* Nothing, unless those of a group fail again and again. */
+void snapshots_explain(const struct snapshots *s, struct buf *out);
 
 /* After each turn of a replica: what nobody needs of its log leaves the memory; if a follower does need some
  * of that, a snapshot is taken for it. */

@@ -26,6 +26,7 @@ struct snapshot_marked {
     bool suspect;            /* it could not be read, or was asked for again: it may be written once more */
     uint64_t outgrew;        /* so many bytes of the next one did not fit on the disk; 0: they did, */
     uint64_t outgrew_memory; /* and image_memory() was this */
+    uint32_t failures;       /* of attempts at the next one, but for want of room */
 };
 
 /* ---- taking (snapshot_take.c) ------------------------------------------------------------------------- */

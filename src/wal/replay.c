@@ -171,6 +171,8 @@ static dkv_err replay_check_header(struct replay *r, const struct segment_header
             buf_put_text(r->why, ": it is another cluster's, or --initial-cluster (without it: --peer and "
                                  "--name, which is the host's by default), --shards, --replicas, --vnodes "
                                  "or --cluster-token is not what it was at the first start");
+        } else {
+            buf_put_text(r->why, ": --data-dir is that of a node with another --name");
         }
         return DKV_LOCKED;
     }

@@ -43,6 +43,7 @@ integration_tests = \
 	test/integration/log-dump.sh \
 	test/integration/logs.sh \
 	test/integration/lost-directory.sh \
+	test/integration/lost-files.sh \
 	test/integration/manuals.sh \
 	test/integration/many-partial.sh \
 	test/integration/member-replace.sh \

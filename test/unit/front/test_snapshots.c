@@ -280,6 +280,31 @@ START_TEST(a_disk_that_fails_costs_an_attempt_and_nothing_else)
 }
 END_TEST
 
+START_TEST(a_node_is_unhealthy_while_its_snapshots_keep_failing)
+{
+    struct info_check check = {0};
+    log_set_level(LOG_ERROR);
+    begin(3, 1);
+    fill(FEW);
+    node_snapshot_now(world->hosts[1].node, 1);
+    for (unsigned n = 0; n < SNAPSHOT_FAILURES_ILL; n++) {
+        info_first_failure(world->hosts[1].router, &check);
+        ck_assert_uint_eq(check.reason.len, 0);
+        memdisk_fail_call(world->hosts[1].files, 0, DKV_IO);
+        while (stats_at(1)->failed == n) {
+            pass(10);
+        }
+    }
+    info_first_failure(world->hosts[1].router, &check);
+    ck_assert_ptr_nonnull(strstr(buf_text(&check.reason), "the last 3 snapshots of shard 1 failed"));
+    buf_fini(&check.reason);
+    pass(SNAPSHOT_RETRY_MS_MAX);
+    info_first_failure(world->hosts[1].router, &check);
+    ck_assert_uint_eq(check.reason.len, 0);
+    world_free(world);
+}
+END_TEST
+
 START_TEST(nothing_new_is_no_reason_for_another_snapshot)
 {
     begin(3, 1);
@@ -695,6 +720,7 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, a_crash_at_any_step_of_a_snapshot_loses_nothing);
     tcase_add_loop_test(t, a_disk_that_fails_costs_an_attempt_and_nothing_else, 0, 2);
     tcase_add_test(t, nothing_new_is_no_reason_for_another_snapshot);
+    tcase_add_test(t, a_node_is_unhealthy_while_its_snapshots_keep_failing);
     tcase_add_test(t, a_question_beyond_its_end_does_not_make_a_file_a_damaged_one);
     tcase_add_test(t, when_the_memory_is_nearly_full_a_short_log_goes_too);
     tcase_add_test(t, overwriting_for_long_keeps_the_directories_small);

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# A node that is alone has nobody to tell it what it lost. It acknowledges nothing into a journal that was removed, and does
+# not start with less than its snapshots show that it had: they may be the only copy, and stay.
+source "$(dirname "$0")/../lib/cluster.sh"
+NODES=1 REPLICAS=1 SHARDS=1
+cluster_init "$@"
+cluster_start
+
+expect_out OK ctl put city Ulm
+node_stop n1
+cp -r "$DIR/n1/journal" "$DIR/older"
+node_start n1
+cluster_wait_ready
+expect_out OK ctl put city Augsburg
+expect 0 ctl snapshot
+wait_until 10 "a snapshot" quiet compgen -G "$DIR/n1/snapshots/*1-*.snap"
+node_stop n1
+mv "$DIR/n1/journal" "$DIR/journal"
+
+refused() {
+    : >"$DIR/n1.log"
+    node_start n1
+    node_wait n1 20
+    [[ $EXIT_CODE == 4 ]] || fail "exit code $EXIT_CODE: $(tail -n 2 "$DIR/n1.log")"
+    grep -q 'snap has what the journal lacks' "$DIR/n1.log" || fail "it says: $(tail -n 2 "$DIR/n1.log")"
+    rm -r "$DIR/n1/journal"
+}
+
+say "an older journal beside newer snapshots is refused"
+mv "$DIR/older" "$DIR/n1/journal"
+refused
+
+say "so are snapshots with neither journal nor map"
+mv "$DIR/n1/snapshots/map" "$DIR/map"
+refused
+
+say "with its own files back, it has everything"
+mv "$DIR/journal" "$DIR/n1/journal"
+mv "$DIR/map" "$DIR/n1/snapshots/map"
+node_start n1
+cluster_wait_ready
+expect_out Augsburg ctl get city
+
+say "a write into a journal that was removed is not acknowledged"
+rm "$DIR"/n1/journal/*
+! quiet ctl -t 2s put city Munich || fail "it was acknowledged"
+node_wait n1 20
+[[ $EXIT_CODE == 4 ]] || fail "exit code $EXIT_CODE: $(tail -n 2 "$DIR/n1.log")"
