@@ -126,20 +126,29 @@ static struct slice http_head_host(struct slice authority)
     return host;
 }
 
+/* No stranger's DNS answers for it: numbers, or a name without a dot, as containers have for each other. */
+static bool http_head_host_is_near(const char *host)
+{
+    return strchr(host, '.') == NULL || host[strspn(host, "0123456789.")] == '\0';
+}
+
 /* A port on loopback is reached by whatever name a stranger's DNS gives to 127.0.0.1. The browser then takes
- * the stranger's page and this node for one site; only the name in Host tells. */
+ * the stranger's page and this node for one site; only the name in Host tells. So it is with the port of a
+ * container that is published on loopback, and advertises that. */
 static bool http_head_host_is_ours(const struct http_config *config, struct slice authority)
 {
     struct slice host = http_head_host(authority);
     struct address named = {.port = 1};
-    if (!text_is_loopback(&config->at)) {
+    bool is_published = !text_is_loopback(&config->at);
+    if (is_published && !text_is_loopback(&config->advertised)) {
         return true;
     }
     if (host.len == 0 || host.len > ADDRESS_MAX) {
         return false;
     }
     memcpy(named.host, host.data, host.len);
-    return text_is_loopback(&named) || strcasecmp(named.host, config->advertised.host) == 0;
+    return text_is_loopback(&named) || strcasecmp(named.host, config->advertised.host) == 0 ||
+           (is_published && http_head_host_is_near(named.host));
 }
 
 /* "scheme://authority" of the page that sends the request, against whom it is sent to. */
@@ -155,6 +164,17 @@ static bool http_head_is_same_origin(struct slice origin, struct slice host)
     return false; /* "null": a page that does not say where it is from */
 }
 
+/* What a page embeds is asked for without Origin, and whether it loads tells whether a key exists. A link may
+ * be followed. */
+static bool http_head_is_embedded(const struct web_head *head)
+{
+    struct slice site;
+    struct slice dest;
+    return http_head_get(head, "Sec-Fetch-Site", &site) && !text_is(site, "same-origin") &&
+           !text_is(site, "none") && http_head_get(head, "Sec-Fetch-Dest", &dest) &&
+           !text_is(dest, "document");
+}
+
 static const char *http_head_judge_origin(const struct http_config *config, const struct web_head *head,
                                           unsigned *status)
 {
@@ -163,9 +183,10 @@ static const char *http_head_judge_origin(const struct http_config *config, cons
     bool named = http_head_get(head, "Host", &host); /* by every browser; a probe in HTTP/1.0 need not */
     if (named && !http_head_host_is_ours(config, host)) {
         *status = 421;
-        return "this port listens on loopback, and Host names neither that nor what --advertise-http says";
+        return "this port is for loopback, and Host names neither that nor what --advertise-http says";
     }
-    if (http_head_get(head, "Origin", &origin) && !http_head_is_same_origin(origin, host)) {
+    if (http_head_is_embedded(head) ||
+        (http_head_get(head, "Origin", &origin) && !http_head_is_same_origin(origin, host))) {
         *status = 403;
         return "pages of other origins may not ask here";
     }

@@ -53,17 +53,17 @@ static bool http_route_matches(const struct http_route *r, struct slice path, st
 const struct http_route *http_route_find(struct slice method, struct slice path, struct slice *key,
                                          struct buf *allowed)
 {
-    struct slice wanted = slice_eq(method, slice_str("HEAD")) ? slice_str("GET") : method;
     for (size_t i = 0; i < HTTP_ROUTES; i++) {
         const struct http_route *r = &http_routes[i];
         if (!http_route_matches(r, path, key)) {
             continue;
         }
-        if (slice_eq(wanted, slice_str(r->method))) {
+        /* Behind the head of a stream libmicrohttpd sends its last chunk, also if only the head is wanted. */
+        bool has_head = strcmp(r->method, "GET") == 0 && r->go != http_watch;
+        if (slice_eq(method, slice_str(r->method)) || (has_head && slice_eq(method, slice_str("HEAD")))) {
             return r;
         }
-        buf_printf(allowed, "%s%s%s", allowed->len == 0 ? "" : ", ", r->method,
-                   strcmp(r->method, "GET") == 0 ? ", HEAD" : "");
+        buf_printf(allowed, "%s%s%s", allowed->len == 0 ? "" : ", ", r->method, has_head ? ", HEAD" : "");
     }
     return NULL;
 }

@@ -68,16 +68,34 @@ static bool http_read_tag(struct slice tag, struct request *q)
     struct slice id = slice_of(tag.data + 1, tag.len - 2);
     bool has_id = slice_cut(&id, '-', &version);
     q->condition = has_id ? CONDITION_ID : CONDITION_VERSION;
-    return text_parse_u64(has_id ? id : version, &q->condition_number) == DKV_OK;
+    return text_parse_u64(has_id ? id : version, &q->condition_number) == DKV_OK &&
+           (!has_id || q->condition_number > 0);
+}
+
+/* The weak comparison of RFC 9110, 8.8.3.2: a proxy that compresses puts W/ before a tag. */
+static bool http_tag_is_of(struct slice tag, const struct reply *reply)
+{
+    struct request had = {0};
+    if (slice_has_prefix(tag, slice_str("W/"))) {
+        tag = slice_of(tag.data + 2, tag.len - 2);
+    }
+    return slice_eq(tag, slice_str("*")) ||
+           (http_read_tag(tag, &had) &&
+            had.condition_number == (had.condition == CONDITION_ID ? reply->id : reply->version));
 }
 
 unsigned http_terms_status(const struct http_call *c, const struct reply *reply)
 {
-    struct slice tag;
-    struct request had = {0};
-    bool has = http_head_get(&c->web->head, "If-None-Match", &tag) && http_read_tag(tag, &had) &&
-               had.condition_number == (had.condition == CONDITION_ID ? reply->id : reply->version);
-    return has ? 304 : 200;
+    struct slice tags;
+    bool more = http_head_get(&c->web->head, "If-None-Match", &tags);
+    while (more) {
+        struct slice tag;
+        more = slice_cut(&tags, ',', &tag);
+        if (http_tag_is_of(text_trim(tag), reply)) {
+            return 304;
+        }
+    }
+    return 200;
 }
 
 static bool http_take_match(struct http_call *c)
@@ -171,11 +189,14 @@ static void http_identify(struct http_call *c, struct slice key)
 /* What a write would pass over, and do something else than was meant. An empty object says nothing. */
 static bool http_has_no_more(struct http_call *c)
 {
-    struct slice range;
+    struct slice field;
     enum op op = c->call.request.op;
     struct slice body = c->web->body;
-    if (http_head_get(&c->web->head, "Content-Range", &range)) {
+    if (http_head_get(&c->web->head, "Content-Range", &field)) {
         return http_refuse(c, "\"header\",\"Content-Range\"", "A value is written as a whole", "value_error");
+    }
+    if (http_head_get(&c->web->head, "Content-Encoding", &field) && !text_is(field, "identity")) {
+        return http_refuse(c, "\"header\",\"Content-Encoding\"", "A body is not unpacked", "value_error");
     }
     return (op != OP_INCR && op != OP_DELETE) || body.len == 0 || slice_eq(body, slice_str("{}")) ||
            http_refuse(c, "\"body\"", "There should be none: parameters stand in the query", "value_error");

@@ -177,6 +177,8 @@ START_TEST(who_has_the_value_is_not_sent_it_again)
     check(2, request, "304 *");
     check(2, "GET /v1/kv/k?raw\n" HOST "If-None-Match: \"1\"\n\n", "304 *");
     check(2, "GET /v1/kv/k?raw\n" HOST "If-None-Match: \"2\"\n\n", "200 v");
+    check(2, "GET /v1/kv/k?raw\n" HOST "If-None-Match: \"2\", W/\"1\"\n\n", "304 *");
+    check(2, "GET /v1/kv/k?raw\n" HOST "If-None-Match: *\n\n", "304 *");
     check(1, "PUT /kv/k\n" HOST "\nw", "200 *");
     check(2, request, "200 *w*");
 }
@@ -208,6 +210,9 @@ static const struct {
     {"PUT /kv/k?cas=2&if_id=2\n" HOST "\nx", "422 *"},
     {"PUT /kv/k?cas=2\n" HOST "If-Match: \"2\"\n\nx", "422 *"},
     {"PUT /kv/k\n" HOST "Content-Range: bytes 2-3/10\n\nxy", "422 *as a whole*"},
+    {"PUT /kv/k\n" HOST "Content-Encoding: gzip\n\nxy", "422 *not unpacked*"},
+    {"PUT /kv/new\n" HOST "If-Match: \"5-0\"\n\nx", "422 *"},
+    {"HEAD /v1/watch\n" HOST "\n", "405 *"},
     {"POST /v1/incr/k\n" HOST "\n{\"by\":5}", "422 *in the query*"},
     {"POST /v1/incr/k\n" HOST "\n{}", "200 *"},
     {"DELETE /kv/k\n" HOST "\n{\"cas\":99}", "422 *in the query*"},

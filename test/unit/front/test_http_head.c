@@ -144,6 +144,9 @@ static const struct {
     {"Host: localhost:8000\nOrigin: null\n", 403, 403},
     {"Host: localhost:8000\nOrigin:\n", 403, 403},
     {"Host: dkv.example\nOrigin: https://dkv.example\n", 0, 0}, /* behind a proxy that speaks TLS */
+    {"Host: localhost\nSec-Fetch-Site: cross-site\nSec-Fetch-Dest: object\n", 403, 403},
+    {"Host: localhost\nSec-Fetch-Site: cross-site\nSec-Fetch-Dest: document\n", 0, 0},
+    {"Host: localhost\nSec-Fetch-Site: same-origin\nSec-Fetch-Dest: empty\n", 0, 0},
 };
 
 START_TEST(a_page_from_elsewhere_may_not_ask_here)
@@ -161,6 +164,27 @@ START_TEST(a_page_from_elsewhere_may_not_ask_here)
 }
 END_TEST
 
+static const struct {
+    const char *text;
+    unsigned status;
+} published[] = {
+    {"GET /\nHost: localhost:8000\n", 0},      {"GET /\nHost: n1:8000\n", 0},
+    {"GET /\nHost: 172.18.0.2:8000\n", 0},     {"GET /\nHost: [fd00::2]:8000\n", 0},
+    {"GET /\nHost: evil.example:8000\n", 421}, {"GET /\nHost: 1.2.3.4.example\n", 421},
+};
+
+START_TEST(a_port_that_is_published_on_loopback_knows_no_strangers_name)
+{
+    struct http_config config = everywhere;
+    struct web_field fields[4];
+    struct web_head head;
+    unsigned status = 0;
+    config.advertised = loopback.at;
+    read_head(published[_i].text, fields, &head);
+    ck_assert_uint_eq(http_head_judge(&config, &head, &status) == NULL ? 0 : status, published[_i].status);
+}
+END_TEST
+
 Suite *http_head_suite(void)
 {
     Suite *s = suite_create("http head");
@@ -169,6 +193,8 @@ Suite *http_head_suite(void)
     tcase_add_test(t, a_probe_in_http_1_0_need_not_name_the_host);
     tcase_add_test(t, a_head_has_its_limits);
     tcase_add_loop_test(t, a_page_from_elsewhere_may_not_ask_here, 0, sizeof browsers / sizeof browsers[0]);
+    tcase_add_loop_test(t, a_port_that_is_published_on_loopback_knows_no_strangers_name, 0,
+                        sizeof published / sizeof published[0]);
     suite_add_tcase(s, t);
     return s;
 }
