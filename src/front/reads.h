@@ -29,8 +29,8 @@ struct replica;
 struct router_call;
 
 /* Take the call's token, if it brought one. One of a newer map makes this node ask for that; nobody waits, as
- * the epoch may be false, too, but until it is here session reads are linearizable. False: it was answered.
- * */
+ * the epoch may be false, too, but until it is here session reads are linearizable. False: the call was
+ * answered. */
 bool reads_take_token(struct router_call *call);
 
 /* The replica here answers, now or later, or another one. */

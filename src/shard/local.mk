@@ -58,6 +58,7 @@ libshard_a_SOURCES = \
 	src/shard/snapshot_load.c \
 	src/shard/snapshot_load.h \
 	src/shard/snapshot_serve.c \
+	src/shard/snapshot_start.c \
 	src/shard/snapshot_take.c \
 	src/shard/snapshot_wire.c \
 	src/shard/snapshot_wire.h \

@@ -193,9 +193,9 @@ static dkv_err snapfile_sort(struct disk *disk, const char *name, struct snapfil
         return snapfile_add(ids, &id);
     }
     if (snapfile_is_temp(name)) {
-        return disk->ops->remove(disk, name);
+        (void)disk->ops->remove(disk, name); /* the disk logs a failure; it costs only room */
     }
-    return DKV_OK; /* another's: the directory also holds the map */
+    return DKV_OK; /* or another's: the directory also holds the map */
 }
 
 dkv_err snapfile_list(struct disk *disk, struct snapfile_id **out, size_t *n)

@@ -59,7 +59,7 @@ dkv_err snapfile_read(struct disk *disk, const struct snapfile_id *id, snapfile_
                       void *ctx) MUST_CHECK;
 
 /* The published ones, unordered, in an array that the caller frees with mem_free() (NULL when n is 0); what
- * lies there under temporary names is removed, files of other names are left alone. For
+ * lies there under temporary names is removed if it can be, files of other names are left alone. For
  * start-up: no file may be being written. */
 dkv_err snapfile_list(struct disk *disk, struct snapfile_id **out, size_t *n) MUST_CHECK;
 /* DKV_NOT_FOUND. */

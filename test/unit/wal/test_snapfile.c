@@ -278,14 +278,15 @@ START_TEST(a_list_has_the_published_files_alone_and_leaves_strangers)
 }
 END_TEST
 
-START_TEST(a_list_tells_when_a_leftover_cannot_be_removed)
+START_TEST(a_leftover_that_cannot_be_removed_does_not_fail_the_list)
 {
     struct memdisk *d = memdisk_new();
     struct snapfile_id *ids = NULL;
     size_t n = 0;
     memdisk_put(d, "0003-00000000000000000017-00000000000000000004.snap.taken.part", slice_str("x"));
     memdisk_fail_call(d, 0, DKV_IO);
-    ck_assert_int_eq(snapfile_list(memdisk_disk(d), &ids, &n), DKV_IO);
+    ck_assert_int_eq(snapfile_list(memdisk_disk(d), &ids, &n), DKV_OK);
+    ck_assert_uint_eq(n, 0);
     memdisk_free(d);
 }
 END_TEST
@@ -338,7 +339,7 @@ Suite *snapfile_suite(void)
     tcase_add_test(t, a_read_ends_with_the_error_of_the_disk_or_of_the_visitor);
     tcase_add_test(t, a_list_has_the_published_files_alone_and_leaves_strangers);
     tcase_add_test(t, every_failed_allocation_is_told);
-    tcase_add_test(t, a_list_tells_when_a_leftover_cannot_be_removed);
+    tcase_add_test(t, a_leftover_that_cannot_be_removed_does_not_fail_the_list);
     suite_add_tcase(s, t);
     return s;
 }
