@@ -94,7 +94,7 @@ dkv_err schedule_make(struct schedule *p, const struct schedule_config *config)
 {
     struct rng rng = {.state = config->seed};
     uint64_t now = 0;
-    ensure(config->kinds != 0 && config->nodes >= 1 && config->nodes <= 32);
+    ensure(config->kinds != 0 && config->nodes >= 1 && config->nodes <= FAULT_NODES_MAX);
     *p = (struct schedule){0};
     for (;;) {
         struct fault f = {.kind = schedule_choose_kind(config->kinds, &rng)};

@@ -20,8 +20,9 @@ enum fault_kind {
     FAULT_KINDS
 };
 
-#define FAULT_FLAP_MS 150u /* half of a flap */
-#define FAULT_SLOW_MS 40u  /* how late */
+#define FAULT_NODES_MAX 32u  /* a bit each */
+#define FAULT_FLAP_MS   150u /* half of a flap */
+#define FAULT_SLOW_MS   40u  /* how late */
 
 /* Nodes are bits, bit 0 the first one. */
 struct fault {
@@ -39,7 +40,7 @@ struct schedule {
 struct schedule_config {
     uint64_t seed;
     uint32_t kinds; /* bits by enum fault_kind, at least one */
-    uint32_t nodes; /* 1 to 32 */
+    uint32_t nodes; /* 1 to FAULT_NODES_MAX */
     uint64_t ms;    /* all are healed by then */
 };
 

@@ -196,12 +196,10 @@ static void course_on_signal(uv_signal_t *handle, int number)
     out_note(c->ctl, "chaos: ends as soon as there is a verdict; once more: at once, without one");
 }
 
-/* DKV_CONFIG: stdin is nothing that can be waited for. */
+/* Its loop is made. DKV_CONFIG: stdin is nothing that can be waited for. */
 static dkv_err course_open(struct course *o, struct chaos *c)
 {
     static const int numbers[CHAOS_SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
-    *o = (struct course){.chaos = c};
-    ensure(uv_loop_init(&o->loop) == 0);
     uv_timer_init(&o->loop, &o->turn);
     for (size_t i = 0; i < CHAOS_SIGNALS; i++) {
         uv_signal_init(&o->loop, &o->signals[i]);
@@ -385,17 +383,23 @@ static void course_run(struct course *o)
 
 int chaos_run(struct chaos *c)
 {
-    struct course o;
+    struct course o = {.chaos = c};
     char path[PATH_MAX + 32];
     char prefix[64];
     snprintf(path, sizeof path, "%s/history.jsonl", c->dir);
     snprintf(prefix, sizeof prefix, "chaos-%" PRIu64 "-%" PRIx64, c->seed, session_now_us());
     FILE *history = fopen(path, "w");
-    dkv_err err = history == NULL ? DKV_IO : course_open(&o, c);
     if (history == NULL) {
         out_error("chaos: cannot write %s: %s", path, strerror(errno));
         return 1;
     }
+    int rc = uv_loop_init(&o.loop);
+    if (rc != 0) {
+        out_error("chaos: %s", uv_strerror(rc));
+        fclose(history);
+        return 1;
+    }
+    dkv_err err = course_open(&o, c);
     if (err != DKV_OK) {
         out_error("chaos: with --faults - standard input is a pipe or a terminal");
     } else {

@@ -189,6 +189,10 @@ dkv_err chaos_nodes_take(struct chaos_nodes *n, const char *dir, struct buf *why
     if (err != DKV_OK) {
         return err;
     }
+    if (n->local.nodes > FAULT_NODES_MAX) {
+        buf_printf(why, "faults are for clusters of up to %u nodes", FAULT_NODES_MAX);
+        return DKV_CONFIG;
+    }
     if (!local_is_ready(&n->local)) {
         buf_put_text(why, "the cluster is not well to begin with (dkvctl cluster status)");
         return DKV_UNAVAILABLE;
