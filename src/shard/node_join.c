@@ -237,17 +237,18 @@ static void node_on_refusal(struct node *n, uint32_t node, const struct peer_ans
     const struct map *map = node_map(n);
     uint64_t known = map->epoch > n->join.epoch ? map->epoch : n->join.epoch;
     bool locked = a->err == DKV_LOCKED && a->who->epoch >= known;
+    struct buf why = {0};
+    text_escape(a->detail, SIZE_MAX, &why);
     if (locked && (n->join.voting || ++n->locked_by[node] >= LOCKED_TRIES)) {
-        struct buf why = {0};
-        buf_put(&why, a->detail);
         node_fatal(n, FATAL_LOCKED, &why);
         return;
     }
     if (locked) {
         join_refused(&n->join, node);
     }
-    log_warn("event=refused_by node=%s epoch=%llu reason=\"%.*s\"", map_node(map, node)->name,
-             (unsigned long long)a->who->epoch, (int)a->detail.len, (const char *)a->detail.data);
+    log_warn("event=refused_by node=%s epoch=%llu reason=\"%s\"", map_node(map, node)->name,
+             (unsigned long long)a->who->epoch, buf_text(&why));
+    buf_fini(&why);
 }
 
 static void node_on_stranger(const struct peer_identity *who, enum join_verdict verdict)
