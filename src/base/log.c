@@ -20,6 +20,7 @@
 #define LOG_WAIT_MS     100
 
 static atomic_ulong log_dropped;
+static atomic_bool log_is_torn; /* the last line has no end */
 static atomic_int log_level_now = LOG_INFO;
 static atomic_int log_form_now = LOG_TEXT;
 
@@ -113,19 +114,7 @@ static size_t log_put_event(enum log_form form, const char *text, size_t len, ch
     return len;
 }
 
-static void log_write(enum log_level level, const char *text, size_t len)
-{
-    enum log_form form = (enum log_form)atomic_load_explicit(&log_form_now, memory_order_relaxed);
-    char line[LOG_PREFIX_MAX + LOG_JSON_BYTES(LOG_MESSAGE_MAX) + 2];
-    size_t n = log_put_prefix(form, level, line);
-    n += log_put_event(form, text, len, line + n);
-    line[n] = '\n';
-    /* There is nowhere to report that stderr is gone. */
-    ssize_t written = write(STDERR_FILENO, line, n + 1);
-    (void)written;
-}
-
-/* Can a line be written without waiting long? */
+/* Can something be written without waiting long? */
 static bool log_has_room(void)
 {
     struct pollfd p = {.fd = STDERR_FILENO, .events = POLLOUT};
@@ -133,13 +122,34 @@ static bool log_has_room(void)
     return poll(&p, 1, wait_ms) > 0;
 }
 
+/* False: not all was taken. A terminal or a full disk may take a part; the next line ends that first. */
+static bool log_write(enum log_level level, const char *text, size_t len)
+{
+    enum log_form form = (enum log_form)atomic_load_explicit(&log_form_now, memory_order_relaxed);
+    char line[1 + LOG_PREFIX_MAX + LOG_JSON_BYTES(LOG_MESSAGE_MAX) + 2];
+    line[0] = '\n';
+    size_t n = 1 + log_put_prefix(form, level, line + 1);
+    n += log_put_event(form, text, len, line + n);
+    line[n++] = '\n';
+    size_t done = atomic_load(&log_is_torn) ? 0 : 1;
+    while (done < n && log_has_room()) {
+        ssize_t written = write(STDERR_FILENO, line + done, n - done);
+        if (written <= 0) {
+            break;
+        }
+        done += (size_t)written;
+        atomic_store(&log_is_torn, line[done - 1] != '\n');
+    }
+    return done == n;
+}
+
 static void log_tell_dropped(void)
 {
     char text[64];
     unsigned long dropped = atomic_exchange(&log_dropped, 0);
-    if (dropped > 0) {
-        log_write(LOG_WARN, text,
-                  (size_t)snprintf(text, sizeof text, "event=log_dropped lines=%lu", dropped));
+    size_t len = (size_t)snprintf(text, sizeof text, "event=log_dropped lines=%lu", dropped);
+    if (dropped > 0 && !log_write(LOG_WARN, text, len)) {
+        atomic_fetch_add(&log_dropped, dropped);
     }
 }
 
@@ -159,9 +169,7 @@ void log_line(enum log_level level, const char *format, ...)
     if (atomic_load(&log_dropped) > 0 && log_has_room()) {
         log_tell_dropped();
     }
-    if (log_has_room()) {
-        log_write(level, text, len > LOG_MESSAGE_MAX ? LOG_MESSAGE_MAX : (size_t)len);
-    } else {
+    if (!log_write(level, text, len > LOG_MESSAGE_MAX ? LOG_MESSAGE_MAX : (size_t)len)) {
         atomic_fetch_add(&log_dropped, 1);
     }
     errno = saved_errno;

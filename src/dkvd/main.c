@@ -34,8 +34,8 @@ int main(int argc, char **argv)
     struct options options;
     struct buf text = {0};
     int code;
-    net_hold_reloads();
     net_fill_descriptors();
+    net_begin_server();
     mem_abort_when_out();
     mem_for_much_data();
     if (options_parse(argc, argv, &options, &text) != DKV_OK) {

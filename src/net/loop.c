@@ -118,9 +118,32 @@ static void net_hold_hangups(int how)
     pthread_sigmask(how, &set, NULL);
 }
 
-void net_hold_reloads(void)
+static void net_on_early_signal(int number)
+{
+    _exit(128 + number);
+}
+
+/* A terminal says that it has room when that is less than a line, and the write would wait. Opened anew, for
+ * the shell shares the flags of the old descriptor. */
+static void net_unblock_terminal(void)
+{
+    int fd = isatty(STDERR_FILENO) ? open("/proc/self/fd/2", O_WRONLY | O_NOCTTY | O_NONBLOCK) : -1;
+    if (fd >= 0) {
+        dup2(fd, STDERR_FILENO);
+        close(fd);
+    }
+}
+
+void net_begin_server(void)
 {
     net_hold_hangups(SIG_BLOCK);
+    net_ignore_signals();
+    if (getpid() == 1) { /* as in a container: the kernel drops what it has no handler for */
+        struct sigaction end = {.sa_handler = net_on_early_signal};
+        sigaction(SIGTERM, &end, NULL);
+        sigaction(SIGINT, &end, NULL);
+    }
+    net_unblock_terminal();
 }
 
 struct net *net_new(void)

@@ -49,8 +49,9 @@ void net_timer_close(struct net_timer *t);               /* frees it later; NULL
  * ignored. */
 void net_on_signal(struct net *n, void (*cb)(void *ctx, int number), void *ctx);
 
-/* Before any thread is made: a SIGHUP waits for net_on_signal(), instead of ending the process. */
-void net_hold_reloads(void);
+/* Before any thread is made, or line logged. Until net_on_signal() a SIGHUP waits, and SIGTERM and SIGINT end
+ * the process. A standard error that is closed or not read neither ends it nor holds it up. */
+void net_begin_server(void);
 
 /* Listen; every connection is a stream handed to on_accept, which takes it. Port 0 is not allowed here.
  * DKV_ADDRESS_IN_USE; DKV_CONFIG: the host does not resolve (blocks while it resolves). */

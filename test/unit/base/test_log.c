@@ -5,7 +5,9 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 static char caught[4096];
@@ -177,6 +179,28 @@ START_TEST(lines_that_nobody_reads_are_counted_and_hold_nobody_up)
 }
 END_TEST
 
+START_TEST(a_line_that_a_full_file_cut_is_counted_and_ended)
+{
+    struct rlimit limit;
+    FILE *file = tmpfile();
+    ck_assert_ptr_nonnull(file);
+    ck_assert_int_eq(dup2(fileno(file), STDERR_FILENO), STDERR_FILENO);
+    ck_assert_int_eq(getrlimit(RLIMIT_FSIZE, &limit), 0);
+    signal(SIGXFSZ, SIG_IGN);
+    int cut = setrlimit(RLIMIT_FSIZE, &(struct rlimit){4, limit.rlim_max});
+    log_info("event=cut");
+    log_info("event=lost");
+    int lifted = setrlimit(RLIMIT_FSIZE, &limit); /* first: assertions write to a file, too */
+    ck_assert(cut == 0 && lifted == 0);
+    log_info("event=again");
+    rewind(file);
+    read_caught(fileno(file));
+    ck_assert_int_eq(caught[4], '\n');
+    ck_assert_ptr_nonnull(strstr(caught, "warn event=log_dropped lines=2\n"));
+    fclose(file);
+}
+END_TEST
+
 START_TEST(levels_are_parsed_strictly)
 {
     static const struct {
@@ -211,6 +235,7 @@ Suite *log_suite(void)
     tcase_add_test(cases, forms_are_parsed_strictly);
     tcase_add_test(cases, a_closed_stderr_is_ignored_and_errno_kept);
     tcase_add_test(cases, lines_that_nobody_reads_are_counted_and_hold_nobody_up);
+    tcase_add_test(cases, a_line_that_a_full_file_cut_is_counted_and_ended);
     tcase_add_test(cases, levels_are_parsed_strictly);
     suite_add_tcase(suite, cases);
     return suite;
