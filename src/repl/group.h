@@ -115,6 +115,9 @@ void group_saved_in(struct group *g, uint64_t batch);
 void group_hold(struct group *g, uint64_t replica);
 void group_release(struct group *g, uint64_t now_ms, uint64_t replica);
 
+/* As leader: was that replica heard of lately, and is it known to have some of the log? */
+bool group_is_in_step(const struct group *g, uint64_t id);
+
 /* The last entry on its way to that replica, if it is to say any moment that it has it; 0: there is none, or
  * it asked for an earlier one, has been silent for long, or is not led from here. */
 uint64_t group_awaited(const struct group *g, uint64_t replica);

@@ -116,9 +116,6 @@ struct peer *group_peer(struct group *g, uint64_t id);
 /* It said something; a rejection lets the next append begin further back. */
 void group_note_heard(struct group *g, const struct message *m);
 
-/* Heard of lately, and known to have some of the log. */
-bool group_is_in_step(const struct group *g, uint64_t id);
-
 /* The core wants this append sent. True: it carries no entries any more and is to be queued; else it was
  * noted, or is not worth sending. */
 bool group_flow_append(struct group *g, struct message *m);

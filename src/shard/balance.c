@@ -105,7 +105,7 @@ void node_balance_leaders(struct node *n)
 
 /* The voter with the most of the log among those whose node is up; 0: there is none. One that died when the
  * shard had nothing to do has as much of it as any. One with a full disk would refuse writes: it counts as if
- * it were no longer close. */
+ * it were no longer close. One that is up but silent may be frozen: it comes last. */
 static uint64_t balance_heir(const struct node *n, struct replica *r)
 {
     const struct map_shard *shard = map_shard(node_map(n), replica_shard(r));
@@ -123,6 +123,7 @@ static uint64_t balance_heir(const struct node *n, struct replica *r)
             continue;
         }
         uint64_t worth = node_disk_is_full_at(n, there->node) ? match : match + BALANCE_CLOSE;
+        worth = group_is_in_step(replica_group(r), m->id) ? worth : 0;
         if (best == 0 || worth > best_worth) {
             best = m->id;
             best_worth = worth;

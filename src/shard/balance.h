@@ -47,8 +47,8 @@ struct claim {
 /* The leader of the shard in that seat may be another one. */
 void balance_role(struct node *n, struct seat *seat);
 
-/* Hand the leadership of that replica to the voter with the most of the log whose node is up.
- * DKV_UNAVAILABLE: there is none, or this one does not lead. */
+/* Hand the leadership of that replica to the voter with the most of the log whose node is up, and answers if
+ * any does. DKV_UNAVAILABLE: there is none, or this one does not lead. */
 dkv_err balance_hand_over(struct node *n, struct replica *r, uint64_t now_ms);
 
 /* End of a loop turn. */

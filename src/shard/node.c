@@ -420,10 +420,9 @@ bool node_hand_over(struct node *n)
         if (r == NULL || replica_status(r)->role != ROLE_LEADER) {
             continue;
         }
-        none = none && map_shard(node_map(n), n->seats[i].shard)->replica_count == 1;
-        if (!replica_status(r)->transferring) {
-            (void)balance_hand_over(n, r, node_now(n)); /* until the next turn */
-        }
+        bool has_heir =
+            replica_status(r)->transferring || balance_hand_over(n, r, node_now(n)) != DKV_UNAVAILABLE;
+        none = none && !has_heir;
     }
     return none;
 }

@@ -99,8 +99,8 @@ uint64_t node_deadline(const struct node *n); /* ms; UINT64_MAX: none */
 void node_dialed(struct node *n, uint32_t node, struct stream *s, bool refused);
 void node_accepted(struct node *n, struct stream *s);
 
-/* Hand every local leadership over; true when none is left (call again after later turns). From then on the
- * node is about to stop. */
+/* Hand every local leadership over; true when none is left that another node could take (call again after
+ * later turns). From then on the node is about to stop. */
 bool node_hand_over(struct node *n);
 bool node_is_leaving(const struct node *n);
 

@@ -175,6 +175,36 @@ START_TEST(nobody_hands_over_to_a_node_that_is_down)
 }
 END_TEST
 
+START_TEST(a_frozen_node_is_no_heir_while_another_answers)
+{
+    uint32_t frozen = (uint32_t)_i;
+    struct world *w = running(3, 3);
+    struct asked a;
+    pass_ms(w, 5000);
+    world_sleep(w, frozen, 10000);
+    pass_ms(w, 2000);
+    struct request best = transfer(1, "");
+    ask(w, 1, &best, &a);
+    ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+    pass_ms(w, 100); /* its first entry commits */
+    ck_assert_uint_eq(world_leader(w, 1), 5 - frozen);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(the_last_node_waits_for_no_heir)
+{
+    struct world *w = running(3, 3);
+    pass_ms(w, 5000);
+    world_kill(w, 2, false);
+    world_kill(w, 3, false);
+    pass_ms(w, WORLD_HEARTBEAT_MS);
+    ck_assert_int_eq(replica_status(node_replica(w->hosts[1].node, 1))->role, ROLE_LEADER);
+    ck_assert(node_hand_over(w->hosts[1].node));
+    world_free(w);
+}
+END_TEST
+
 /* ---- nodes that begin anew ---------------------------------------------------------------------------- */
 
 START_TEST(a_node_whose_disk_was_lost_comes_back_with_all_data)
@@ -395,6 +425,8 @@ Suite *cluster_suite(void)
     tcase_add_test(t, a_leadership_transferred_by_hand_stays_until_somebody_asks_for_balance);
     tcase_add_test(t, a_transfer_that_makes_no_sense_is_refused);
     tcase_add_test(t, nobody_hands_over_to_a_node_that_is_down);
+    tcase_add_loop_test(t, a_frozen_node_is_no_heir_while_another_answers, 2, 4);
+    tcase_add_test(t, the_last_node_waits_for_no_heir);
     tcase_add_test(t, a_node_whose_disk_was_lost_comes_back_with_all_data);
     tcase_add_test(t, a_node_can_be_given_up_again_and_again);
     tcase_add_test(t, the_directory_a_node_had_before_it_was_given_up_is_refused);
