@@ -396,7 +396,7 @@ int chaos_run(struct chaos *c)
     int rc = uv_loop_init(&o.loop);
     if (rc != 0) {
         out_error("chaos: %s", uv_strerror(rc));
-        fclose(history);
+        (void)fclose(history);
         return 1;
     }
     dkv_err err = course_open(&o, c);

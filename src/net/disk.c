@@ -45,7 +45,7 @@ struct net_file {
     uint64_t end;     /* of a created file: where the next byte goes, */
     uint64_t written; /* and up to where the kernel has written it back */
     bool created;
-    bool counts_links; /* as of the directory */
+    bool counts_links; /* it had one when it was opened */
     uv_work_t work;
     struct disk_write *writing; /* NULL: none pending */
     int write_errno;            /* set by the pool */

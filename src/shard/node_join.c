@@ -182,9 +182,9 @@ static void node_refuse_impostor(struct node *n, const struct peer_identity *who
     struct buf detail = {0};
     buf_printf(&detail,
                join_is_disowned(&n->join, who->node)
-                   ? "the data directory of node %s lacks what the node had acknowledged, or did at an "
-                     "earlier start: it was an older copy, "
-                     "or its disk lost what was synced; bring the node back with: dkvctl member replace %s"
+                   ? "the data directory of node %s lacks what the node had acknowledged, or once did: "
+                     "it was an older copy, or its disk lost what was synced; bring the node back with: "
+                     "dkvctl member replace %s"
                    : "node %s is known with another data directory (incarnation): its disk was lost or "
                      "exchanged, and a lost disk must not vote as its former self; bring the node back with: "
                      "dkvctl member replace %s",

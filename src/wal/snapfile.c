@@ -195,7 +195,7 @@ static dkv_err snapfile_sort(struct disk *disk, const char *name, struct snapfil
     if (snapfile_is_temp(name)) {
         (void)disk->ops->remove(disk, name); /* the disk logs a failure; it costs only room */
     }
-    return DKV_OK; /* or another's: the directory also holds the map */
+    return DKV_OK; /* others stay: the directory also holds the map */
 }
 
 dkv_err snapfile_list(struct disk *disk, struct snapfile_id **out, size_t *n)

@@ -197,7 +197,7 @@ START_TEST(a_line_that_a_full_file_cut_is_counted_and_ended)
     read_caught(fileno(file));
     ck_assert_int_eq(caught[4], '\n');
     ck_assert_ptr_nonnull(strstr(caught, "warn event=log_dropped lines=2\n"));
-    fclose(file);
+    ck_assert_int_eq(fclose(file), 0);
 }
 END_TEST
 
