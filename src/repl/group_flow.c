@@ -288,4 +288,5 @@ void group_lost(struct group *g, uint64_t replica)
     struct peer *p = group_peer(g, replica);
     p->term = 0;
     p->held = false;
+    p->heard = false; /* another process may be there now */
 }

@@ -37,7 +37,7 @@ struct peer {
     uint64_t want;       /* and up to here they shall be: at least sent */
     uint64_t rewound_to; /* where sent last went back to, */
     uint64_t rewound_ms; /* and when */
-    bool heard;          /* it said something once */
+    bool heard;          /* it said something since its link was last lost */
     bool rejected;       /* it said that something is missing: sent may go back */
     uint64_t denials;    /* so many times in a row it rejected what it had acknowledged, */
     uint64_t denies_ms;  /* the first time then */

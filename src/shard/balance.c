@@ -123,7 +123,7 @@ static uint64_t balance_heir(const struct node *n, struct replica *r)
             continue;
         }
         uint64_t worth = node_disk_is_full_at(n, there->node) ? match : match + BALANCE_CLOSE;
-        worth = group_is_in_step(replica_group(r), m->id) ? worth : 0;
+        worth += group_is_in_step(replica_group(r), m->id) ? UINT64_MAX / 2 : 0;
         if (best == 0 || worth > best_worth) {
             best = m->id;
             best_worth = worth;
