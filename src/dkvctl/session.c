@@ -233,6 +233,9 @@ dkv_err session_map(struct ctl *ctl, struct map **map, struct reply *rep)
 {
     if (session_call(ctl, &(struct request){.op = OP_RING}, rep) == DKV_OK) {
         rep->err = map_decode(rep->value, map);
+        if (rep->err == DKV_UNSUPPORTED) {
+            rep->detail = slice_str("the cluster makes use of more than this dkvctl knows: take a newer one");
+        }
     }
     if (rep->err == DKV_OK && (*map)->shard_count < 2) {
         rep->err = DKV_MALFORMED; /* the meta group alone owns no key */

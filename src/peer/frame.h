@@ -18,7 +18,7 @@ enum frame_kind {
     FRAME_READ_ANSWER = 6, /* voter: yes or no for each */
     FRAME_REQUEST = 7,     /* body: a forwarded request of proto/native.h */
     FRAME_REPLY = 8,       /* body: its reply; id as in the request */
-    FRAME_MAP = 9,         /* body: an encoded cluster map, newer than the receiver's */
+    FRAME_MAP = 9,         /* body: an encoded cluster map, out of group 0's log */
     FRAME_FETCH = 10,      /* give me that piece of that snapshot's file */
     FRAME_PIECE = 11,      /* here it is, or there is no such file */
     FRAME_HASH = 12,       /* what a replica's state hashes to (shard/drift.h) */

@@ -169,7 +169,7 @@ dkv_err node_open_map(struct node *n, struct buf *why) MUST_CHECK;  /* blocks; a
 bool node_keep_first_map(struct node *n) MUST_CHECK;                /* blocks; once the journal is durable.
                                                                       False: it failed, the node ends */
 bool node_is_up(const struct node *n, uint32_t node);               /* reachable, and who it should be */
-void node_tell_map(struct node *n, uint32_t node);                  /* if its greeting named an older one */
+void node_tell_map(struct node *n, uint32_t node);                  /* if it may have an older one */
 void node_tell_level(struct node *n);                               /* the map's, to the replicas here */
 void node_on_map(struct node *n, uint32_t from, struct slice body); /* a frame MAP */
 void node_map_turn(struct node *n, uint64_t now_ms);

@@ -10,7 +10,9 @@
  * What can go wrong: (1) something stands against it: refused with the reason; another change came first:
  * DKV_CONDITION; (2, 4) the map asks for more than this program knows: the process ends; it does not follow:
  * logged, ignored; (3) this node itself was given up: the process ends; a node that was not told (its link
- * was down) is told when the link comes up, by the epoch its greeting names. */
+ * was down) is told when the link comes up, by the epoch its greeting names.
+ *
+ * Invariant: a frame MAP holds a map of group 0's log, never the first one as a node has guessed it. */
 #include "shard/node_internal.h"
 
 #include "base/log.h"
@@ -29,10 +31,25 @@ bool node_is_up(const struct node *n, uint32_t node)
            (peers_up(n->peers, node) && join_hears(&n->join, peers_identity(n->peers, node)));
 }
 
+/* Does this node act upon the very map that its replica of group 0 holds? */
+static bool node_map_is_decided(struct node *n)
+{
+    struct replica *r = node_replica(n, META_GROUP);
+    const struct meta *meta = r == NULL ? NULL : replica_meta(r);
+    return meta != NULL && meta_is_written(meta) && slice_eq(meta_map(meta), maps_bytes(n->maps));
+}
+
+/* The level of the first map is each node's guess, which for one without group 0 no log puts right. */
+static bool node_may_guess(const struct node *n, uint32_t node)
+{
+    return node_map(n)->epoch == 1 && map_replica_on(&node_map(n)->shards[META_GROUP], node) == NULL;
+}
+
 void node_tell_map(struct node *n, uint32_t node)
 {
     const struct peer_identity *who = peers_identity(n->peers, node);
-    if (who != NULL && who->epoch < node_map(n)->epoch) {
+    if (who != NULL &&
+        (who->epoch < node_map(n)->epoch || (node_may_guess(n, node) && node_map_is_decided(n)))) {
         struct frame f = {.kind = FRAME_MAP, .body = maps_bytes(n->maps)};
         peers_send(n->peers, node, &f, false); /* lost with the link: the next one begins with it */
     }
@@ -149,20 +166,20 @@ static void node_too_old(struct node *n)
     node_fatal(n, FATAL_VERSION, &why);
 }
 
-/* trusted: it is in the log, or a node said so whose incarnation is recorded. */
+/* decided: it is no node's guess. trusted: it is in the log, or a node said so whose incarnation is recorded. */
 static void node_offer_map(struct node *n, struct slice encoded, bool decided, bool trusted)
 {
     dkv_err err = maps_offer(n->maps, encoded, decided);
     if (err == DKV_UNSUPPORTED && trusted) {
         node_too_old(n);
     } else if (err != DKV_OK && err != DKV_CONDITION) {
-        log_warn("event=map_ignored from=%s err=\"%s\"", decided ? "log" : "peer", err_text(err));
+        log_warn("event=map_ignored err=\"%s\"", err_text(err));
     }
 }
 
 void node_on_map(struct node *n, uint32_t from, struct slice body)
 {
-    node_offer_map(n, body, false, join_hears(&n->join, peers_identity(n->peers, from)));
+    node_offer_map(n, body, true, join_hears(&n->join, peers_identity(n->peers, from)));
 }
 
 static void node_on_refreshed(struct forward *f, const struct reply *reply)
@@ -170,7 +187,7 @@ static void node_on_refreshed(struct forward *f, const struct reply *reply)
     struct node *n = CONTAINER(f, struct node, refresh.ask);
     n->refresh.busy = false;
     if (reply->err == DKV_OK && n->state != NODE_CLOSING) {
-        node_on_map(n, f->node, reply->value);
+        node_offer_map(n, reply->value, false, join_hears(&n->join, peers_identity(n->peers, f->node)));
     }
 }
 
@@ -200,18 +217,17 @@ static struct replica *node_map_leader(struct node *n)
 {
     struct replica *r = node_replica(n, META_GROUP);
     bool leads = r != NULL && replica_status(r)->ready && !replica_status(r)->transferring;
-    bool current =
-        leads && meta_is_written(replica_meta(r)) && slice_eq(meta_map(replica_meta(r)), maps_bytes(n->maps));
-    return current ? r : NULL;
+    return leads && node_map_is_decided(n) ? r : NULL;
 }
 
-/* The lowest level of all nodes of the map as they said it themselves; 0: one was not heard. */
+/* The lowest level of all nodes of the map as they said it themselves; 0: one is down, and may
+ * come back with an older program. */
 static uint32_t node_common_level(const struct node *n)
 {
     uint32_t level = n->config.feature_level;
     for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
         const struct peer_identity *who = id == n->config.self ? &n->identity : peers_identity(n->peers, id);
-        uint32_t theirs = who == NULL ? 0 : who->feature_level;
+        uint32_t theirs = node_is_up(n, id) ? who->feature_level : 0;
         level = theirs < level ? theirs : level;
     }
     return level;
@@ -258,6 +274,15 @@ static void node_raise(struct node *n, uint64_t now_ms)
     map_free(map);
 }
 
+static void node_tell_guessers(struct node *n)
+{
+    for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
+        if (node_may_guess(n, id)) {
+            node_tell_map(n, id);
+        }
+    }
+}
+
 void node_map_turn(struct node *n, uint64_t now_ms)
 {
     struct replica *r = node_replica(n, META_GROUP);
@@ -268,6 +293,7 @@ void node_map_turn(struct node *n, uint64_t now_ms)
             node_too_old(n);
         } else if (meta_is_written(meta)) {
             node_offer_map(n, meta_map(meta), true, true);
+            node_tell_guessers(n);
         }
     }
     if (node_map(n)->feature_level < n->config.feature_level) {

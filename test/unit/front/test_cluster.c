@@ -364,6 +364,43 @@ END_TEST
 
 /* ---- versions ----------------------------------------------------------------------------------------- */
 
+START_TEST(a_node_without_group_0_is_told_the_level_of_the_first_map)
+{
+    struct world *w = world_new(3, 4, 3, 4);
+    ck_assert_ptr_null(map_replica_on(&w->map->shards[META_GROUP], 4));
+    for (uint32_t node = 1; node <= 3; node++) {
+        w->hosts[node].level = MAP_LEVEL_LEAST;
+        world_start(w, node);
+    }
+    pass_ms(w, _i * 5000u); /* the newer one is there when the first map is written, or comes later */
+    world_start(w, 4);
+    pass_ms(w, 5000);
+    ck_assert_uint_eq(node_map(w->hosts[4].node)->feature_level, MAP_LEVEL_LEAST);
+    put_keys(w, 4, "v");
+    world_free(w);
+}
+END_TEST
+
+START_TEST(the_feature_level_does_not_rise_while_a_node_is_down)
+{
+    struct world *w = world_new(3, 3, 3, 2);
+    world_set_level(w, MAP_LEVEL_LEAST);
+    w->hosts[2].level = MAP_LEVEL_LEAST;
+    for (uint32_t node = 1; node <= 3; node++) {
+        world_start(w, node);
+    }
+    pass_ms(w, 5000);
+    ck_assert_uint_eq(world_leader(w, META_GROUP), 1);
+    world_kill(w, 3, false); /* to go back to the older program */
+    world_kill(w, 2, false);
+    w->hosts[2].level = 0;
+    world_start(w, 2);
+    pass_ms(w, 5000);
+    ck_assert_uint_eq(world_map(w)->feature_level, MAP_LEVEL_LEAST);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(the_feature_level_rises_when_the_last_node_runs_the_newer_program)
 {
     struct world *w = world_new(3, 3, 3, 2);
@@ -433,6 +470,8 @@ Suite *cluster_suite(void)
     tcase_add_test(t, a_node_is_not_given_up_while_it_is_up_or_others_are_missing);
     tcase_add_test(t, the_only_replica_of_a_shard_is_not_given_up);
     tcase_add_test(t, a_replacement_goes_on_whoever_crashes);
+    tcase_add_loop_test(t, a_node_without_group_0_is_told_the_level_of_the_first_map, 0, 2);
+    tcase_add_test(t, the_feature_level_does_not_rise_while_a_node_is_down);
     tcase_add_test(t, the_feature_level_rises_when_the_last_node_runs_the_newer_program);
     tcase_add_test(t, a_program_too_old_for_the_clusters_map_ends_itself);
     suite_add_tcase(s, t);
