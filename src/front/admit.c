@@ -95,7 +95,8 @@ bool admit_sizes(struct router_call *call)
     if (q->op != OP_PUT && q->op != OP_INCR && q->op != OP_LOCK) {
         return true;
     }
-    return admit_pair(call, q->key, q->value);
+    bool is_kept = q->op == OP_LOCK && q->number != 0; /* it was taken under another limit, maybe */
+    return admit_pair(call, is_kept ? (struct slice){0} : q->key, q->value);
 }
 
 /* ---- memory and disk ---------------------------------------------------------------------------------- */

@@ -45,6 +45,7 @@ enum core_guard {
     GUARD_OWN_VOTE = 26,    /* nobody holds a change that takes the own vote before it is committed */
     GUARD_PRE_VOTE = 27,    /* every new election begins with a pre-vote */
     GUARD_CAUGHT_UP = 28,   /* the next leader is told to stand when it has the whole log */
+    GUARD_NEW_HEIR = 29,    /* it stands though it has not heard of that leader since it started */
 };
 
 /* What stands for the entries up to index. All zero: none. */

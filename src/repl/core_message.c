@@ -309,8 +309,27 @@ static void core_receive_vote_result(struct core *c, const struct message *m)
     core_step_message(c, &raw, NULL, NULL);
 }
 
+/* The library stands only on the word of the leader it knows. One that has just started knows none, and is
+ * not told again: for an election timeout the leader takes no writes (B24). Only a leader sends TIMEOUT_NOW,
+ * and it names the end of its log, so it says all that a heartbeat does. */
+static void guard_new_heir(struct core *c, const struct message *m)
+{
+    if (core_guarded(c, GUARD_NEW_HEIR) && c->early.fresh && m->term == raft_current_term(&c->raft)) {
+        struct message heartbeat = {
+            .kind = MESSAGE_APPEND,
+            .group = m->group,
+            .from = m->from,
+            .to = m->to,
+            .term = m->term,
+            .append = {.prev_index = m->timeout_now.last_index, .prev_term = m->timeout_now.last_term},
+        };
+        core_receive_append(c, &heartbeat);
+    }
+}
+
 static void core_receive_timeout_now(struct core *c, const struct message *m)
 {
+    guard_new_heir(c, m);
     struct raft_message raw = core_raw_message(c, m, RAFT_TIMEOUT_NOW);
     raw.timeout_now = (struct raft_timeout_now){
         .version = 1,

@@ -141,11 +141,12 @@ dkv_err balance_hand_over(struct node *n, struct replica *r, uint64_t now_ms)
     return err;
 }
 
-/* Is that replica close enough that no write waits long for it to lead? */
+/* Does that replica answer, and is it so close that no write waits long for it to lead? */
 static bool balance_is_close(const struct seat *seat, uint64_t heir)
 {
     uint64_t match = 0;
-    return group_match(replica_group(seat->replica), heir, &match) &&
+    const struct group *g = replica_group(seat->replica);
+    return group_is_in_step(g, heir) && group_match(g, heir, &match) &&
            match + BALANCE_CLOSE >= replica_status(seat->replica)->commit;
 }
 
@@ -166,7 +167,8 @@ dkv_err node_transfer(struct node *n, uint32_t shard, uint32_t to)
     if (heir != NULL && node_disk_is_full_at(n, to)) {
         return DKV_NO_SPACE;
     }
-    seat->claim.given_ms = now_ms;
-    return heir == NULL ? balance_hand_over(n, seat->replica, now_ms)
-                        : replica_transfer(seat->replica, now_ms, heir->id);
+    dkv_err err = heir == NULL ? balance_hand_over(n, seat->replica, now_ms)
+                               : replica_transfer(seat->replica, now_ms, heir->id);
+    seat->claim.given_ms = err == DKV_OK ? now_ms : seat->claim.given_ms;
+    return err;
 }

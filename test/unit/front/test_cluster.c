@@ -192,6 +192,19 @@ START_TEST(a_frozen_node_is_no_heir_while_another_answers)
 }
 END_TEST
 
+START_TEST(a_frozen_node_is_no_heir_though_it_is_named)
+{
+    struct world *w = running(3, 3);
+    pass_ms(w, 5000);
+    world_sleep(w, 2, 10000);
+    pass_ms(w, 2000);
+    ck_assert_int_eq(node_transfer(w->hosts[1].node, 1, 2), DKV_UNAVAILABLE);
+    ck_assert(!replica_status(node_replica(w->hosts[1].node, 1))->transferring);
+    ck_assert_int_eq(node_transfer(w->hosts[1].node, 1, 3), DKV_OK);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(the_last_node_waits_for_no_heir)
 {
     struct world *w = running(3, 3);
@@ -463,6 +476,7 @@ Suite *cluster_suite(void)
     tcase_add_test(t, a_transfer_that_makes_no_sense_is_refused);
     tcase_add_test(t, nobody_hands_over_to_a_node_that_is_down);
     tcase_add_loop_test(t, a_frozen_node_is_no_heir_while_another_answers, 2, 4);
+    tcase_add_test(t, a_frozen_node_is_no_heir_though_it_is_named);
     tcase_add_test(t, the_last_node_waits_for_no_heir);
     tcase_add_test(t, a_node_whose_disk_was_lost_comes_back_with_all_data);
     tcase_add_test(t, a_node_can_be_given_up_again_and_again);

@@ -626,6 +626,23 @@ START_TEST(over_the_memory_limit_a_shard_has_only_so_many_locks)
 }
 END_TEST
 
+START_TEST(a_lock_is_kept_though_its_name_has_become_too_long)
+{
+    struct world *w = running(1, 1);
+    struct asked a;
+    struct request lock = {.op = OP_LOCK, .key = slice_str("a long name"), .ttl_ms = 600000};
+    ask(w, 1, &lock, &a);
+    uint64_t token = a.reply.id;
+    router_set_limits(w->hosts[1].router, &(struct router_limits){.key = 8});
+    ask(w, 1, &lock, &a);
+    ck_assert_int_eq(a.reply.err, DKV_TOO_LARGE);
+    lock.number = token;
+    ask(w, 1, &lock, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    world_free(w);
+}
+END_TEST
+
 Suite *ops_suite(void)
 {
     Suite *s = suite_create("ops");
@@ -646,6 +663,7 @@ Suite *ops_suite(void)
     tcase_add_test(t, a_transaction_that_reads_too_much_does_nothing_and_says_so);
     tcase_add_test(t, over_the_memory_limit_what_only_deletes_goes_on);
     tcase_add_test(t, over_the_memory_limit_a_shard_has_only_so_many_locks);
+    tcase_add_test(t, a_lock_is_kept_though_its_name_has_become_too_long);
     tcase_add_test(t, before_the_level_that_knows_them_new_operations_are_refused_at_the_node_asked);
     tcase_add_test(t, who_watches_sees_what_is_pushed_out_in_the_same_turn);
     suite_add_tcase(s, t);

@@ -627,6 +627,26 @@ START_TEST(the_heir_is_told_to_stand_when_it_has_the_whole_log) /* B22 */
 }
 END_TEST
 
+/* The heir was started again, and TIMEOUT_NOW is the first that it hears of its leader. */
+static bool restarted_heir_does_not_stand(uint32_t guards_off)
+{
+    struct bench b;
+    bench_start(&b, 2, 1, "1V2V3V", guards_off);
+    receive(&b, 1, 1,
+            (struct message){.kind = MESSAGE_TIMEOUT_NOW,
+                             .timeout_now = {.last_index = b.log.last, .last_term = 1}});
+    bool bug = term_now(&b) == 1;
+    bench_end(&b);
+    return bug;
+}
+
+START_TEST(an_heir_that_knows_no_leader_stands) /* B24 */
+{
+    ck_assert(!restarted_heir_does_not_stand(0));
+    ck_assert(bug_shows(restarted_heir_does_not_stand, GUARD_NEW_HEIR));
+}
+END_TEST
+
 Suite *core_suite(void)
 {
     Suite *s = suite_create("core");
@@ -634,6 +654,7 @@ Suite *core_suite(void)
     tcase_add_test_raise_signal(t, a_leader_that_contradicts_what_is_committed_stops_the_replica, SIGABRT);
     tcase_add_test(t, a_candidate_that_has_lost_asks_for_pre_votes_again);
     tcase_add_test(t, the_heir_is_told_to_stand_when_it_has_the_whole_log);
+    tcase_add_test(t, an_heir_that_knows_no_leader_stands);
     tcase_add_test(t, what_no_correct_replica_sends_is_dropped_and_counted);
     tcase_add_test(t, a_second_leader_of_the_same_term_is_not_believed);
     tcase_add_test(t, a_change_known_committed_is_confirmed_at_start_and_another_is_not);
