@@ -354,12 +354,14 @@ static uint64_t index_of(const char *key)
 
 START_TEST(a_row_of_plain_writes_to_one_key_shares_log_entries)
 {
-    static const char *const row[] = {"SET k 1", "INCR k", "EXPIRE k 100", "DEL k"};
+    struct buf row = {0}; /* sent at once: what trickles in has as many entries as commits fit between */
     ASK("SET k 1");
     uint64_t before = index_of("k");
-    for (size_t i = 0; i < 100; i++) {
-        guest_command(&guest, row[i % 4]);
+    for (size_t i = 0; i < 25; i++) {
+        buf_put_text(&row, "SET k 1\r\nINCR k\r\nEXPIRE k 100\r\nDEL k\r\n");
     }
+    guest_send(&guest, buf_slice(&row));
+    buf_fini(&row);
     guest_hear(&guest);
     ck_assert_uint_le(index_of("k"), before + 3);
 }
