@@ -35,7 +35,7 @@
 #define WATCH_EVENTS_MAX SCAN_KEYS_MAX
 #define WATCH_PARTS_MAX  (NODE_PENDING_MAX / 2) /* shards waited for at a node, for a watch or none */
 #define SHARD_LOCKS_MAX  65536u                 /* of a shard */
-#define SHARD_LOCKS_FEW  1024u                  /* so many are given also over --max-memory */
+#define LOCKS_FEW        1024u                  /* given also over --max-memory; each shard has its part */
 #define LOCK_TTL_MS_MAX  3600000u
 
 /* cluster */
@@ -142,8 +142,9 @@
 #define SNAPSHOT_READ_MAX           4u     /* and of these by clients */
 #define SNAPSHOT_RETRY_MS           1000u  /* after a failed write; doubled with each one, up to */
 #define SNAPSHOT_RETRY_MS_MAX       60000u
-#define SNAPSHOT_FAILURES_ILL       3u   /* of one group in a row: then the node is unhealthy */
-#define SNAPSHOT_LOOK_MS            100u /* one that cannot be taken now is looked at again after */
+#define SNAPSHOT_SUSPECT_MS         5000u /* a group's file is written anew for being damaged no more often */
+#define SNAPSHOT_FAILURES_ILL       3u    /* of one group in a row: then the node is unhealthy */
+#define SNAPSHOT_LOOK_MS            100u  /* one that cannot be taken now is looked at again after */
 
 _Static_assert(ANSWER_KEPT_MS > WRITE_LIFE_MS + LOG_TIME_AHEAD_MS,
                "a copy of a write could outlive its answer");

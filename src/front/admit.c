@@ -141,10 +141,16 @@ void admit_look_at_memory(const struct router *r, struct buf *why)
     }
 }
 
+/* One that is kept adds nothing. */
+static bool admit_is_new_lock(const struct request *q)
+{
+    return q->op == OP_LOCK && q->number == 0;
+}
+
 uint64_t admit_bytes(const struct request *q)
 {
     uint64_t bytes = 0;
-    if (q->op == OP_PUT || q->op == OP_INCR) {
+    if (q->op == OP_PUT || q->op == OP_INCR || admit_is_new_lock(q)) {
         bytes = (uint64_t)q->key.len + q->value.len;
     } else if (q->op == OP_TXN || q->op == OP_MPUT) {
         bytes = q->value.len;
@@ -170,10 +176,14 @@ static bool admit_is_adding(const struct request *q)
     return false;
 }
 
-/* One that is kept adds nothing. */
-static bool admit_is_new_lock(const struct request *q)
+#define LOCKS_PENDING_BYTES (1024u * 1024u)
+
+/* Whoever clears up may want a lock for that. Those on their way are not counted yet, so there must be few. */
+static bool admit_spares_lock(const struct router *r, struct replica *replica)
 {
-    return q->op == OP_LOCK && q->number == 0;
+    uint32_t shards = node_map(r->config.node)->shard_count - 1;
+    return state_locks(replica_state(replica)) * shards < LOCKS_FEW &&
+           r->pending_bytes <= LOCKS_PENDING_BYTES;
 }
 
 #define LEEWAY_WRITE_BYTES 1024u /* about what four forgotten clients took */
@@ -196,7 +206,7 @@ bool admit_memory(struct router_call *call, struct replica *replica)
 {
     struct router *r = call->router;
     const struct request *q = &call->request;
-    bool adds_lock = admit_is_new_lock(q) && state_locks(replica_state(replica)) >= SHARD_LOCKS_FEW;
+    bool adds_lock = admit_is_new_lock(q) && !admit_spares_lock(r, replica);
     if (!admit_is_adding(q) && !adds_lock) {
         return true;
     }

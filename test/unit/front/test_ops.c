@@ -605,20 +605,22 @@ END_TEST
 /* Whoever clears up may want a lock for that, but locks are no way round the limit. */
 START_TEST(over_the_memory_limit_a_shard_has_only_so_many_locks)
 {
-    struct world *w = running(1, 1);
+    uint32_t shards = _i == 0 ? 1 : 4;
+    uint32_t few = LOCKS_FEW / shards;
+    struct world *w = running(1, shards);
     struct asked a;
     char name[16];
     struct request lock = {.op = OP_LOCK, .ttl_ms = 600000};
     router_set_limits(w->hosts[1].router, &(struct router_limits){.memory = 1});
     uint64_t token = 0;
-    for (unsigned i = 0; i <= SHARD_LOCKS_FEW; i++) {
-        snprintf(name, sizeof name, "l%u", i);
+    for (unsigned i = 0; i <= few; i++) {
+        snprintf(name, sizeof name, "{l}%u", i);
         lock.key = slice_str(name);
         ask(w, 1, &lock, &a);
-        ck_assert_int_eq(a.reply.err, i < SHARD_LOCKS_FEW ? DKV_OK : DKV_LIMIT);
+        ck_assert_int_eq(a.reply.err, i < few ? DKV_OK : DKV_LIMIT);
         token = i == 0 ? a.reply.id : token;
     }
-    lock.key = slice_str("l0");
+    lock.key = slice_str("{l}0");
     lock.number = token; /* keep it */
     ask(w, 1, &lock, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);
@@ -662,7 +664,7 @@ Suite *ops_suite(void)
     tcase_add_test(t, the_limits_of_puts_hold_for_all_that_may_add_a_key);
     tcase_add_test(t, a_transaction_that_reads_too_much_does_nothing_and_says_so);
     tcase_add_test(t, over_the_memory_limit_what_only_deletes_goes_on);
-    tcase_add_test(t, over_the_memory_limit_a_shard_has_only_so_many_locks);
+    tcase_add_loop_test(t, over_the_memory_limit_a_shard_has_only_so_many_locks, 0, 2);
     tcase_add_test(t, a_lock_is_kept_though_its_name_has_become_too_long);
     tcase_add_test(t, before_the_level_that_knows_them_new_operations_are_refused_at_the_node_asked);
     tcase_add_test(t, who_watches_sees_what_is_pushed_out_in_the_same_turn);
