@@ -191,7 +191,9 @@ void node_on_unheard(void *ctx, uint32_t node)
 void node_on_died(void *ctx, uint32_t node)
 {
     struct node *n = ctx;
-    log_warn("event=process_died node=%s", map_node(node_map(n), node)->name);
+    if (log_is_due(&n->died_ms[node], node_now(n))) {
+        log_warn("event=process_died node=%s", map_node(node_map(n), node)->name);
+    }
     for (uint32_t i = 0; i < n->seat_count && n->state == NODE_VOTING; i++) {
         struct replica *r = n->seats[i].replica;
         if (r != NULL && node_leader(n, n->seats[i].shard) == node) { /* linear in each, and rare */

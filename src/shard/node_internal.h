@@ -89,6 +89,7 @@ struct node {
     struct raising raising;
     struct refreshing refresh;
     uint8_t locked_by[NODES_MAX + 1]; /* by node id: refusals in a row, while this directory is new */
+    uint64_t died_ms[NODES_MAX + 1];  /* by node id: when the log last said so */
     uint64_t voting_batch;            /* the note that we vote is in this batch; 0: none is on its way */
     uint32_t voting_life;             /* that the note speaks of */
     struct recording recordings[RECORDINGS_MAX];

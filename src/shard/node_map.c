@@ -166,20 +166,34 @@ static void node_too_old(struct node *n)
     node_fatal(n, FATAL_VERSION, &why);
 }
 
-/* decided: it is no node's guess. trusted: it is in the log, or a node said so whose incarnation is recorded. */
-static void node_offer_map(struct node *n, struct slice encoded, bool decided, bool trusted)
+/* decided: it is no node's guess. What cannot be read is believed to be of a newer program only if the sender
+ * greeted as one, and its incarnation is recorded. */
+static void node_hear_map(struct node *n, uint32_t from, struct slice encoded, bool decided)
 {
+    const struct peer_identity *who = peers_identity(n->peers, from);
     dkv_err err = maps_offer(n->maps, encoded, decided);
-    if (err == DKV_UNSUPPORTED && trusted) {
+    if (err == DKV_UNSUPPORTED && join_hears(&n->join, who) && who->feature_level > n->config.feature_level) {
         node_too_old(n);
     } else if (err != DKV_OK && err != DKV_CONDITION) {
-        log_warn("event=map_ignored err=\"%s\"", err_text(err));
+        peers_note_bad_frame(n->peers, from, "map");
     }
 }
 
 void node_on_map(struct node *n, uint32_t from, struct slice body)
 {
-    node_offer_map(n, body, true, join_hears(&n->join, peers_identity(n->peers, from)));
+    node_hear_map(n, from, body, true);
+}
+
+static void node_read_map(struct node *n, const struct meta *meta)
+{
+    dkv_err err = meta_is_beyond(meta)    ? DKV_UNSUPPORTED
+                  : meta_is_written(meta) ? maps_offer(n->maps, meta_map(meta), true)
+                                          : DKV_OK;
+    if (err == DKV_UNSUPPORTED) {
+        node_too_old(n);
+    } else if (err != DKV_OK && err != DKV_CONDITION) {
+        log_warn("event=map_ignored err=\"%s\"", err_text(err));
+    }
 }
 
 static void node_on_refreshed(struct forward *f, const struct reply *reply)
@@ -187,7 +201,7 @@ static void node_on_refreshed(struct forward *f, const struct reply *reply)
     struct node *n = CONTAINER(f, struct node, refresh.ask);
     n->refresh.busy = false;
     if (reply->err == DKV_OK && n->state != NODE_CLOSING) {
-        node_offer_map(n, reply->value, false, join_hears(&n->join, peers_identity(n->peers, f->node)));
+        node_hear_map(n, f->node, reply->value, false);
     }
 }
 
@@ -289,12 +303,8 @@ void node_map_turn(struct node *n, uint64_t now_ms)
     struct meta *meta = r == NULL ? NULL : replica_meta(r);
     if (meta != NULL && meta_index(meta) != n->meta_seen) {
         n->meta_seen = meta_index(meta);
-        if (meta_is_beyond(meta)) {
-            node_too_old(n);
-        } else if (meta_is_written(meta)) {
-            node_offer_map(n, meta_map(meta), true, true);
-            node_tell_guessers(n);
-        }
+        node_read_map(n, meta);
+        node_tell_guessers(n);
     }
     if (node_map(n)->feature_level < n->config.feature_level) {
         node_raise(n, now_ms);

@@ -1,5 +1,6 @@
 /* test_cluster.c - simulated clusters whose leaders move, whose nodes begin anew, whose programs differ. */
 #include "proto/pack.h"
+#include "shard/node_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
@@ -466,6 +467,19 @@ START_TEST(a_program_too_old_for_the_clusters_map_ends_itself)
 }
 END_TEST
 
+START_TEST(garbage_is_no_map_of_a_newer_program)
+{
+    struct world *w = running(3, 1);
+    struct node *n = w->hosts[1].node;
+    pass_ms(w, 3000);
+    node_on_map(n, 2, slice_str("x"));
+    pass_ms(w, 100);
+    ck_assert_uint_eq(w->hosts[1].ended, 0);
+    ck_assert_uint_eq(peers_stats(n->peers)->bad_frames, 1);
+    world_free(w);
+}
+END_TEST
+
 Suite *cluster_suite(void)
 {
     Suite *s = suite_create("cluster");
@@ -488,6 +502,7 @@ Suite *cluster_suite(void)
     tcase_add_test(t, the_feature_level_does_not_rise_while_a_node_is_down);
     tcase_add_test(t, the_feature_level_rises_when_the_last_node_runs_the_newer_program);
     tcase_add_test(t, a_program_too_old_for_the_clusters_map_ends_itself);
+    tcase_add_test(t, garbage_is_no_map_of_a_newer_program);
     suite_add_tcase(s, t);
     return s;
 }
