@@ -31,20 +31,30 @@ static uint64_t serving_bit(const struct serving *v)
     return UINT64_C(1) << (v->to % 64);
 }
 
-static void serve_suspect(struct snapshots *s, struct snapshot_marked *m)
+/* False: one was a moment ago. unread: this node could not read it; else another says that it is damaged. */
+static bool serve_suspect(struct snapshots *s, struct snapshot_marked *m, bool unread)
 {
+    struct suspicion *last = &s->suspicions[m->id.group];
+    uint64_t now_ms = node_now(s->node);
+    if (last->at_ms != 0 && now_ms < last->at_ms + SNAPSHOT_SUSPECT_MS) {
+        return false;
+    }
+    last->unread = unread ? snapshots_unread(s, m->id.group) + 1 : 0;
+    last->at_ms = now_ms;
     m->suspect = true;
     if (!take_has(s, m->id.group)) {
         snapshots_ask(s, m->id.group);
     }
+    return true;
 }
 
 /* Who begins with a file again has found it damaged. */
 static void serve_again(struct snapshots *s, struct snapshot_marked *m, uint32_t by)
 {
-    log_warn("event=snapshot_fetched_again shard=%u index=%llu by=%u", m->id.group,
-             (unsigned long long)m->id.index, by);
-    serve_suspect(s, m);
+    if (serve_suspect(s, m, false)) {
+        log_warn("event=snapshot_fetched_again shard=%u index=%llu by=%u", m->id.group,
+                 (unsigned long long)m->id.index, by);
+    }
 }
 
 /* ---- answers ------------------------------------------------------------------------------------------ */
@@ -139,10 +149,9 @@ static void serving_on_read(struct snapshot_job *j)
     struct snapshot_marked *m = snapshots_marked(s, &v->question.id);
     bool fits = v->question.offset + v->data.len <= v->bytes;
     if (v->err != DKV_OK || v->data.len == 0 || !fits) {
-        log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", v->question.id.group,
-                 (unsigned long long)v->question.id.index, err_text(v->err));
-        if (m != NULL) {
-            serve_suspect(s, m);
+        if (m == NULL || serve_suspect(s, m, true)) {
+            log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", v->question.id.group,
+                     (unsigned long long)v->question.id.index, err_text(v->err));
         }
         serving_answer(s, v, &p);
         serving_close(s, v);

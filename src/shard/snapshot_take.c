@@ -125,7 +125,7 @@ static void take_undo(struct snapshots *s, struct take *t)
     }
     if (t->err != DKV_OK) {
         s->stats.failed++;
-        s->marked[t->id.group].failures += t->err != DKV_NO_SPACE;
+        s->marked[t->id.group].failures++;
         log_warn("event=snapshot_failed shard=%u index=%llu err=\"%s\"", t->id.group,
                  (unsigned long long)t->id.index, err_text(t->err));
         snapshots_pause(s, node_now(s->node));

@@ -184,6 +184,12 @@ void snapshots_have_room(struct snapshots *s)
     s->look_ms = 0;
 }
 
+uint32_t snapshots_unread(const struct snapshots *s, uint32_t group)
+{
+    const struct suspicion *last = &s->suspicions[group];
+    return node_now(s->node) < last->at_ms + 3 * SNAPSHOT_SUSPECT_MS ? last->unread : 0;
+}
+
 void snapshots_explain(const struct snapshots *s, struct buf *out)
 {
     for (uint32_t i = 0; i < s->groups; i++) {
@@ -192,6 +198,13 @@ void snapshots_explain(const struct snapshots *s, struct buf *out)
                 out,
                 "the last %u snapshots of shard %u failed, so the journal cannot shrink: the log says why",
                 s->marked[i].failures, i);
+            return;
+        }
+        if (snapshots_unread(s, i) >= SNAPSHOT_FAILURES_ILL) {
+            buf_printf(out,
+                       "the last %u snapshots of shard %u could not be read back, so no replica catches up "
+                       "from here",
+                       snapshots_unread(s, i), i);
             return;
         }
     }
@@ -212,7 +225,8 @@ struct snapshots *snapshots_new(struct node *n)
     s->groups = n->config.map->shard_count;
     s->marked = mem_zalloc(s->groups, sizeof *s->marked);
     s->asked = mem_zalloc(s->groups, sizeof *s->asked);
-    if (s->marked == NULL || s->asked == NULL) {
+    s->suspicions = mem_zalloc(s->groups, sizeof *s->suspicions);
+    if (s->marked == NULL || s->asked == NULL || s->suspicions == NULL) {
         snapshots_free(s);
         return NULL;
     }
@@ -673,6 +687,7 @@ void snapshots_free(struct snapshots *s)
     if (s != NULL) {
         mem_free(s->marked);
         mem_free(s->asked);
+        mem_free(s->suspicions);
         mem_free(s);
     }
 }

@@ -26,7 +26,14 @@ struct snapshot_marked {
     bool suspect;            /* it could not be read, or was asked for again: it may be written once more */
     uint64_t outgrew;        /* so many bytes of the next one did not fit on the disk; 0: they did, */
     uint64_t outgrew_memory; /* and image_memory() was this */
-    uint32_t failures;       /* of attempts at the next one, but for want of room */
+    uint32_t failures;       /* of attempts at the next one */
+};
+
+/* When a file of a group was last suspect, so that a disk that gives nothing back or a client that lies does
+ * not have it written all the time. */
+struct suspicion {
+    uint32_t unread; /* times in a row that this node could not read it */
+    uint64_t at_ms;  /* 0: never */
 };
 
 /* ---- taking (snapshot_take.c) ------------------------------------------------------------------------- */
@@ -177,6 +184,7 @@ struct snapshots {
     bool reuses;                    /* the journal has grown to that: it keeps its files for the next time */
     uint32_t groups;                /* length of the arrays: ids are below */
     struct snapshot_marked *marked; /* by group */
+    struct suspicion *suspicions;   /* by group */
     uint32_t *asked;                /* by group: the pace of the one that was asked for; 0: none was */
     uint32_t asked_n;
     struct take *takes; /* newest first */
@@ -220,6 +228,9 @@ bool snapshots_are_urgent(const struct snapshots *s);
 /* An attempt failed: the next begins after a pause that doubles each time. Attempts that fail together
  * count as one. */
 void snapshots_pause(struct snapshots *s, uint64_t now_ms);
+
+/* How many files of that group in a row could not be read; 0 when the last one was a while ago. */
+uint32_t snapshots_unread(const struct snapshots *s, uint32_t group);
 
 /* Room is missing: the journal keeps no files for reuse. */
 void snapshots_end_reuse(struct snapshots *s);

@@ -290,7 +290,7 @@ START_TEST(a_node_is_unhealthy_while_its_snapshots_keep_failing)
     for (unsigned n = 0; n < SNAPSHOT_FAILURES_ILL; n++) {
         info_first_failure(world->hosts[1].router, &check);
         ck_assert_uint_eq(check.reason.len, 0);
-        memdisk_fail_call(world->hosts[1].files, 0, DKV_IO);
+        memdisk_fail_call(world->hosts[1].files, 0, _i == 0 ? DKV_IO : DKV_NO_SPACE); /* as a quota does */
         while (stats_at(1)->failed == n) {
             pass(10);
         }
@@ -600,6 +600,29 @@ START_TEST(a_damaged_file_is_refused_and_a_new_one_is_taken)
 }
 END_TEST
 
+START_TEST(a_leader_that_can_read_no_snapshot_says_so_and_spares_its_disk)
+{
+    struct info_check check = {0};
+    uint32_t away = behind(19);
+    uint32_t from = leader();
+    uint64_t taken = stats_at(from)->taken;
+    log_set_level(LOG_ERROR);
+    memdisk_fail_reads(world->hosts[from].files, DKV_IO);
+    restart(away);
+    pass(20000);
+    ck_assert_uint_le(stats_at(from)->taken - taken, 5);
+    info_first_failure(world->hosts[from].router, &check);
+    ck_assert_ptr_nonnull(strstr(buf_text(&check.reason), "could not be read back"));
+    buf_fini(&check.reason);
+    memdisk_fail_reads(world->hosts[from].files, DKV_OK);
+    await_content(away, MANY);
+    pass(20000);
+    info_first_failure(world->hosts[from].router, &check);
+    ck_assert_uint_eq(check.reason.len, 0);
+    world_free(world);
+}
+END_TEST
+
 START_TEST(a_file_that_is_replaced_meanwhile_is_fetched_to_its_end)
 {
     uint32_t away = behind(23);
@@ -720,7 +743,7 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, a_crash_at_any_step_of_a_snapshot_loses_nothing);
     tcase_add_loop_test(t, a_disk_that_fails_costs_an_attempt_and_nothing_else, 0, 2);
     tcase_add_test(t, nothing_new_is_no_reason_for_another_snapshot);
-    tcase_add_test(t, a_node_is_unhealthy_while_its_snapshots_keep_failing);
+    tcase_add_loop_test(t, a_node_is_unhealthy_while_its_snapshots_keep_failing, 0, 2);
     tcase_add_test(t, a_question_beyond_its_end_does_not_make_a_file_a_damaged_one);
     tcase_add_test(t, when_the_memory_is_nearly_full_a_short_log_goes_too);
     tcase_add_test(t, overwriting_for_long_keeps_the_directories_small);
@@ -734,6 +757,7 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, what_does_not_fit_is_not_fetched_until_it_does);
     tcase_add_loop_test(t, a_damaged_file_is_refused_and_a_new_one_is_taken, 0, 9);
     tcase_add_test(t, a_file_that_is_replaced_meanwhile_is_fetched_to_its_end);
+    tcase_add_test(t, a_leader_that_can_read_no_snapshot_says_so_and_spares_its_disk);
     tcase_add_loop_test(t, a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own, 0, 4);
     tcase_add_test(t, a_read_that_waits_for_what_the_snapshot_holds_is_served_by_it);
     tcase_add_test(t, a_node_can_be_closed_at_any_step);
