@@ -17,13 +17,13 @@ void admit_refuse(struct router_call *call, dkv_err err, struct buf *why)
 
 bool admit_level(struct router_call *call)
 {
-    const struct map *map = node_map(router_node(call->router));
-    if (map->feature_level >= MAP_LEVEL_COMMANDS_2 || !request_is_new(&call->request)) {
+    uint32_t level = node_level(router_node(call->router));
+    if (level >= MAP_LEVEL_COMMANDS_2 || !request_is_new(&call->request)) {
         return true;
     }
     struct buf why = {0};
     buf_printf(&why, "this needs all nodes to run a version of feature level %u: the cluster is at level %u",
-               MAP_LEVEL_COMMANDS_2, map->feature_level);
+               MAP_LEVEL_COMMANDS_2, level);
     admit_refuse(call, DKV_UNSUPPORTED, &why);
     return false;
 }
@@ -95,8 +95,8 @@ bool admit_sizes(struct router_call *call)
     if (q->op != OP_PUT && q->op != OP_INCR && q->op != OP_LOCK) {
         return true;
     }
-    bool is_kept = q->op == OP_LOCK && q->number != 0; /* it was taken under another limit, maybe */
-    return admit_pair(call, is_kept ? (struct slice){0} : q->key, q->value);
+    bool is_kept = q->op == OP_LOCK && !admit_is_new_lock(q); /* it was taken under another limit, maybe */
+    return admit_pair(call, slice_of(q->key.data, is_kept ? 0 : q->key.len), q->value);
 }
 
 /* ---- memory and disk ---------------------------------------------------------------------------------- */
@@ -141,8 +141,7 @@ void admit_look_at_memory(const struct router *r, struct buf *why)
     }
 }
 
-/* One that is kept adds nothing. */
-static bool admit_is_new_lock(const struct request *q)
+bool admit_is_new_lock(const struct request *q)
 {
     return q->op == OP_LOCK && q->number == 0;
 }
@@ -176,14 +175,11 @@ static bool admit_is_adding(const struct request *q)
     return false;
 }
 
-#define LOCKS_PENDING_BYTES (1024u * 1024u)
-
-/* Whoever clears up may want a lock for that. Those on their way are not counted yet, so there must be few. */
+/* Whoever clears up may want a lock for that. This one is among those that are pending. */
 static bool admit_spares_lock(const struct router *r, struct replica *replica)
 {
     uint32_t shards = node_map(r->config.node)->shard_count - 1;
-    return state_locks(replica_state(replica)) * shards < LOCKS_FEW &&
-           r->pending_bytes <= LOCKS_PENDING_BYTES;
+    return state_locks(replica_state(replica)) * shards + r->pending_locks <= LOCKS_FEW;
 }
 
 #define LEEWAY_WRITE_BYTES 1024u /* about what four forgotten clients took */

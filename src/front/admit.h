@@ -19,6 +19,8 @@ bool admit_sizes(struct router_call *call);
 /* The same of one pair, before there is a call. False: why has the sentence. */
 bool admit_fits(const struct router *r, struct slice key, struct slice value, struct buf *why);
 
+bool admit_is_new_lock(const struct request *q); /* one that is kept adds nothing */
+
 /* About what a write will take at most: in the log, in the state, and among the last changes that watchers
  * see. */
 uint64_t admit_bytes(const struct request *q);

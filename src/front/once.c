@@ -17,7 +17,7 @@ void once_init(struct once *o, const uint8_t identity[CLIENT_ID_BYTES])
 
 bool once_counts(const struct node *n)
 {
-    return node_map(n)->feature_level >= MAP_LEVEL_COMMANDS_2;
+    return node_level(n) >= MAP_LEVEL_COMMANDS_2;
 }
 
 bool once_repeats(const struct router_call *call)

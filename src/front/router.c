@@ -129,6 +129,7 @@ void router_answer(struct router_call *call, struct reply *reply)
     promise_fini(&call->promise);
     r->pending--;
     r->pending_bytes -= call->bytes;
+    r->pending_locks -= admit_is_new_lock(&call->request);
     r->message_bytes -= call->message_bytes;
     call->cb(call, reply);
     buf_fini(&token);
@@ -460,6 +461,7 @@ void router_submit(struct router *r, struct router_call *call)
     once_admit(call);
     r->pending++;
     r->pending_bytes += call->bytes;
+    r->pending_locks += admit_is_new_lock(&call->request);
     r->message_bytes += call->message_bytes;
     list_push(&r->fresh, &call->link);
 }

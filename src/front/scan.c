@@ -356,7 +356,7 @@ void scan_gather(struct router_call *call)
         .limits = limits,
         .share = {.keys = keys < limits.keys ? keys : limits.keys,
                   .bytes = bytes < limits.bytes ? bytes : limits.bytes},
-        .narrows = map->feature_level >= MAP_LEVEL_COMMANDS_2,
+        .narrows = node_level(router_node(call->router)) >= MAP_LEVEL_COMMANDS_2,
         .doc = doc,
     };
     list_init(&m->kept);

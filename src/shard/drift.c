@@ -408,7 +408,7 @@ static void drifts_look(struct drifts *all, uint64_t now_ms)
         return;
     }
     all->look_ms = now_ms + every;
-    if (node_map(all->node)->feature_level < MAP_LEVEL_COMMANDS_2) {
+    if (node_level(all->node) < MAP_LEVEL_COMMANDS_2) {
         return; /* an older program could not apply the entry */
     }
     struct drift *due = drifts_find_due(all, now_ms);

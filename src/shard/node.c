@@ -172,6 +172,7 @@ void node_on_link(void *ctx, uint32_t node, bool up)
     join_link(&n->join, node, up);
     log_info("event=link node=%s up=%d", map_node(node_map(n), node)->name, up);
     if (up) {
+        node_tell_level(n);
         node_tell_map(n, node);
         node_tell_http(n, node);
     } else {

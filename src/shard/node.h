@@ -179,6 +179,11 @@ uint64_t node_clock(const struct node *n);
 
 /* For the doors. */
 const struct map *node_map(const struct node *n); /* the current one, until this event is over */
+
+/* The feature level that may be made use of: the map's. While that is this node's guess, because group 0 has not
+ * said what its first map is, no more than any peer greeted with. */
+uint32_t node_level(const struct node *n);
+
 const struct ring *node_ring(const struct node *n);
 uint32_t node_self(const struct node *n);
 const char *node_name(const struct node *n);

@@ -86,6 +86,7 @@ struct node {
     struct maps *maps;
     struct map *founding; /* epoch 1 at the level this directory began with: group 0's first state */
     uint64_t meta_seen;   /* group 0's log was looked at up to here */
+    bool knows_level;     /* of the first map, too: it is no longer a guess */
     struct raising raising;
     struct refreshing refresh;
     uint8_t locked_by[NODES_MAX + 1]; /* by node id: refusals in a row, while this directory is new */
@@ -171,7 +172,7 @@ bool node_keep_first_map(struct node *n) MUST_CHECK;                /* blocks; o
                                                                       False: it failed, the node ends */
 bool node_is_up(const struct node *n, uint32_t node);               /* reachable, and who it should be */
 void node_tell_map(struct node *n, uint32_t node);                  /* if it may have an older one */
-void node_tell_level(struct node *n);                               /* the map's, to the replicas here */
+void node_tell_level(struct node *n);                               /* node_level(), to the replicas here */
 void node_on_map(struct node *n, uint32_t from, struct slice body); /* a frame MAP */
 void node_map_turn(struct node *n, uint64_t now_ms);
 

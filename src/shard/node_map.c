@@ -55,11 +55,24 @@ void node_tell_map(struct node *n, uint32_t node)
     }
 }
 
+uint32_t node_level(const struct node *n)
+{
+    const struct map *map = node_map(n);
+    uint32_t level = map->feature_level;
+    bool is_guess = map->epoch == 1 && !n->knows_level && n->peers != NULL;
+    for (uint32_t id = 1; is_guess && id <= map->node_count; id++) {
+        const struct peer_identity *who = peers_identity(n->peers, id);
+        level = who != NULL && who->feature_level < level ? who->feature_level : level;
+    }
+    return level;
+}
+
 void node_tell_level(struct node *n)
 {
+    uint32_t level = node_level(n);
     for (uint32_t i = 0; i < n->seat_count; i++) {
         if (n->seats[i].replica != NULL) {
-            replica_set_level(n->seats[i].replica, node_map(n)->feature_level);
+            replica_set_level(n->seats[i].replica, level);
         }
     }
 }
@@ -71,6 +84,7 @@ static void node_on_adopted(void *ctx, const struct map *was)
     log_info("event=map epoch=%llu feature_level=%u", (unsigned long long)map->epoch, map->feature_level);
     n->join.map = map;
     n->identity.epoch = map->epoch;
+    n->knows_level = true;
     node_tell_level(n);
     if (n->state == NODE_CLOSING || node_end_if_replaced(n)) {
         return;
@@ -166,12 +180,22 @@ static void node_too_old(struct node *n)
     node_fatal(n, FATAL_VERSION, &why);
 }
 
-/* decided: it is no node's guess. What cannot be read is believed to be of a newer program only if the sender
+/* As maps_offer(). A guess that was right is one no more. */
+static dkv_err node_offer_map(struct node *n, struct slice encoded, bool decided)
+{
+    if (decided && !n->knows_level && slice_eq(encoded, maps_bytes(n->maps))) {
+        n->knows_level = true;
+        node_tell_level(n);
+    }
+    return maps_offer(n->maps, encoded, decided);
+}
+
+/* What cannot be read is believed to be of a newer program only if the sender
  * greeted as one, and its incarnation is recorded. */
 static void node_hear_map(struct node *n, uint32_t from, struct slice encoded, bool decided)
 {
     const struct peer_identity *who = peers_identity(n->peers, from);
-    dkv_err err = maps_offer(n->maps, encoded, decided);
+    dkv_err err = node_offer_map(n, encoded, decided);
     if (err == DKV_UNSUPPORTED && join_hears(&n->join, who) && who->feature_level > n->config.feature_level) {
         node_too_old(n);
     } else if (err != DKV_OK && err != DKV_CONDITION) {
@@ -181,13 +205,13 @@ static void node_hear_map(struct node *n, uint32_t from, struct slice encoded, b
 
 void node_on_map(struct node *n, uint32_t from, struct slice body)
 {
-    node_hear_map(n, from, body, true);
+    node_hear_map(n, from, body, !n->knows_level && node_may_guess(n, n->config.self));
 }
 
 static void node_read_map(struct node *n, const struct meta *meta)
 {
     dkv_err err = meta_is_beyond(meta)    ? DKV_UNSUPPORTED
-                  : meta_is_written(meta) ? maps_offer(n->maps, meta_map(meta), true)
+                  : meta_is_written(meta) ? node_offer_map(n, meta_map(meta), true)
                                           : DKV_OK;
     if (err == DKV_UNSUPPORTED) {
         node_too_old(n);

@@ -187,7 +187,7 @@ void snapshots_have_room(struct snapshots *s)
 uint32_t snapshots_unread(const struct snapshots *s, uint32_t group)
 {
     const struct suspicion *last = &s->suspicions[group];
-    return node_now(s->node) < last->at_ms + 3 * SNAPSHOT_SUSPECT_MS ? last->unread : 0;
+    return node_now(s->node) < last->at_ms + UINT64_C(3) * SNAPSHOT_SUSPECT_MS ? last->unread : 0;
 }
 
 void snapshots_explain(const struct snapshots *s, struct buf *out)

@@ -1,4 +1,5 @@
 /* test_cluster.c - simulated clusters whose leaders move, whose nodes begin anew, whose programs differ. */
+#include "front/once.h"
 #include "proto/pack.h"
 #include "shard/node_internal.h"
 #include "unit/front/ask.h"
@@ -395,6 +396,43 @@ START_TEST(a_node_without_group_0_is_told_the_level_of_the_first_map)
 }
 END_TEST
 
+START_TEST(before_there_is_a_first_map_no_node_uses_more_than_its_peers_know)
+{
+    struct world *w = world_new(3, 7, 3, 7);
+    struct asked a;
+    for (uint32_t node = 4; node <= 7; node++) { /* no majority of group 0 */
+        w->hosts[node].level = node == 7 ? 0 : MAP_LEVEL_LEAST;
+        world_start(w, node);
+    }
+    pass_ms(w, 5000);
+    struct request p = put("k", "v");
+    p.ttl_ms = 1000;
+    ask(w, 7, &p, &a);
+    ck_assert_int_eq(a.reply.err, DKV_UNSUPPORTED);
+    ck_assert_ptr_nonnull(strstr(a.detail, "the cluster is at level 2"));
+    ck_assert(!once_counts(w->hosts[7].node));
+    world_free(w);
+}
+END_TEST
+
+START_TEST(no_frame_changes_a_level_that_is_decided)
+{
+    struct world *w = running(4, 4);
+    struct buf low = {0};
+    pass_ms(w, 3000);
+    struct map map = *world_map(w);
+    map.feature_level = MAP_LEVEL_LEAST;
+    map_encode(&map, &low);
+    for (uint32_t node = 1; node <= 4; node++) {
+        node_on_map(w->hosts[node].node, node % 4 + 1, buf_slice(&low));
+        pass_ms(w, 500);
+        ck_assert_uint_eq(node_map(w->hosts[node].node)->feature_level, MAP_FEATURE_LEVEL);
+    }
+    buf_fini(&low);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(the_feature_level_does_not_rise_while_a_node_is_down)
 {
     struct world *w = world_new(3, 3, 3, 2);
@@ -500,6 +538,8 @@ Suite *cluster_suite(void)
     tcase_add_test(t, a_replacement_goes_on_whoever_crashes);
     tcase_add_loop_test(t, a_node_without_group_0_is_told_the_level_of_the_first_map, 0, 2);
     tcase_add_test(t, the_feature_level_does_not_rise_while_a_node_is_down);
+    tcase_add_test(t, no_frame_changes_a_level_that_is_decided);
+    tcase_add_test(t, before_there_is_a_first_map_no_node_uses_more_than_its_peers_know);
     tcase_add_test(t, the_feature_level_rises_when_the_last_node_runs_the_newer_program);
     tcase_add_test(t, a_program_too_old_for_the_clusters_map_ends_itself);
     tcase_add_test(t, garbage_is_no_map_of_a_newer_program);
