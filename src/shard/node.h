@@ -179,11 +179,6 @@ uint64_t node_clock(const struct node *n);
 
 /* For the doors. */
 const struct map *node_map(const struct node *n); /* the current one, until this event is over */
-
-/* The feature level that may be made use of: the map's. While that is this node's guess, because group 0 has not
- * said what its first map is, no more than any peer greeted with. */
-uint32_t node_level(const struct node *n);
-
 const struct ring *node_ring(const struct node *n);
 uint32_t node_self(const struct node *n);
 const char *node_name(const struct node *n);
@@ -191,6 +186,10 @@ const char *node_client(const struct node *n,
                         uint32_t id);                     /* advertised client address; empty: not heard of */
 const char *node_http(const struct node *n, uint32_t id); /* the same of HTTP */
 bool node_is_voting(const struct node *n);
+
+/* The feature level that may be made use of: the map's. While that is this node's guess, because group 0 has
+ * not said what its first map is, no more than any peer greeted with. */
+uint32_t node_level(const struct node *n);
 
 /* Is there a replica here that is still being filled, and has no vote yet? Then its shard. */
 bool node_is_filling(const struct node *n, uint32_t *shard);

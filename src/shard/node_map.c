@@ -190,8 +190,8 @@ static dkv_err node_offer_map(struct node *n, struct slice encoded, bool decided
     return maps_offer(n->maps, encoded, decided);
 }
 
-/* What cannot be read is believed to be of a newer program only if the sender
- * greeted as one, and its incarnation is recorded. */
+/* What cannot be read is believed to be of a newer program only if the sender greeted as one, and its
+ * incarnation is recorded. */
 static void node_hear_map(struct node *n, uint32_t from, struct slice encoded, bool decided)
 {
     const struct peer_identity *who = peers_identity(n->peers, from);
@@ -258,8 +258,8 @@ static struct replica *node_map_leader(struct node *n)
     return leads && node_map_is_decided(n) ? r : NULL;
 }
 
-/* The lowest level of all nodes of the map as they said it themselves; 0: one is down, and may
- * come back with an older program. */
+/* The lowest level of all nodes of the map as they said it themselves; 0: one is down, and may come back with
+ * an older program. */
 static uint32_t node_common_level(const struct node *n)
 {
     uint32_t level = n->config.feature_level;
