@@ -28,6 +28,7 @@ cut_power() {
     local code=0
     "$chaos/power-cut" 1 >"$DIR/cut" 2>"$DIR/cut.stderr" || code=$?
     cat "$DIR/cut"
+    cat "$DIR/cut.stderr" >&2
     if grep -q 'event=start_failed err="corrupt data"' "$DIR/cut" "$DIR/cut.stderr"; then
         say 'violation: a node cannot start'
         code=9
