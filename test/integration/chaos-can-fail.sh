@@ -23,16 +23,5 @@ without acks 9 'violation: ' "$chaos/kill-leader" 2
 without journal 1 'has flipped' "$chaos/bit-flip" 100
 [[ $(id -u) == 0 ]] || { say "NOT SHOWN: a power cut needs root" && exit 0; }
 
-# What was lost is what the kernel had not written yet: writes, or so much that a node cannot start.
-cut_power() {
-    local code=0
-    "$chaos/power-cut" 1 >"$DIR/cut" 2>"$DIR/cut.stderr" || code=$?
-    cat "$DIR/cut"
-    cat "$DIR/cut.stderr" >&2
-    if grep -q 'event=start_failed err="corrupt data"' "$DIR/cut" "$DIR/cut.stderr"; then
-        say 'violation: a node cannot start'
-        code=9
-    fi
-    return "$code"
-}
-without syncs 9 'violation: ' cut_power
+# What is lost is what the kernel happens not to have written yet: writes, or so much that a node cannot go on.
+without syncs 9 'violation: ' "$chaos/power-cut" 1

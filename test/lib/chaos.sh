@@ -80,6 +80,17 @@ keep_and_leave() { # CODE
     exit "$1"
 }
 
+# Instead of that of cluster.sh. A node that ends because its data is damaged (4), or not what the others know it to have
+# had (3), did not outlast the fault: that is a verdict, like a write that is missing.
+node_has_ended() { # NAME
+    local said
+    node_wait "$1" 1
+    said="node $1 has ended with exit code $EXIT_CODE: $(tail -n 3 "$DIR/$1.log")"
+    [[ $EXIT_CODE == [34] ]] || fail "$said"
+    say "violation: $said"
+    keep_and_leave 9
+}
+
 # Some time, for a fault or between two: no moment is better than another.
 a_while() { # MS-LEAST MS-MOST
     local ms=$(($1 + RANDOM % ($2 - $1 + 1)))

@@ -259,10 +259,12 @@ nodes_are_alive() {
     local name
     for name in "${!PIDS[@]}"; do
         if process_is_gone "${PIDS[$name]}"; then
-            fail "node $name has ended: $(tail -n 3 "$DIR/$name.log")"
+            node_has_ended "$name"
         fi
     done
 }
+
+node_has_ended() { fail "node $1 has ended: $(tail -n 3 "$DIR/$1.log")"; } # NAME
 
 # The number of a helper that has ended long ago may be another process's by now.
 process_is_child() { [[ $(sed 's/.*) . \([0-9]*\).*/\1/' "/proc/$1/stat" 2>/dev/null) == "$BASHPID" ]]; } # PID
