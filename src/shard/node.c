@@ -172,7 +172,9 @@ void node_on_link(void *ctx, uint32_t node, bool up)
     join_link(&n->join, node, up);
     log_info("event=link node=%s up=%d", map_node(node_map(n), node)->name, up);
     if (up) {
-        node_tell_level(n);
+        if (!n->knows_level) {
+            node_tell_level(n); /* this greeting may lower the guess */
+        }
         node_tell_map(n, node);
         node_tell_http(n, node);
     } else {

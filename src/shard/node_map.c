@@ -45,26 +45,37 @@ static bool node_may_guess(const struct node *n, uint32_t node)
     return node_map(n)->epoch == 1 && map_replica_on(&node_map(n)->shards[META_GROUP], node) == NULL;
 }
 
+/* If it is lost with the link, the next one begins with it. */
+static void node_send_map(struct node *n, uint32_t node)
+{
+    struct frame f = {.kind = FRAME_MAP, .body = maps_bytes(n->maps)};
+    peers_send(n->peers, node, &f, false);
+}
+
 void node_tell_map(struct node *n, uint32_t node)
 {
     const struct peer_identity *who = peers_identity(n->peers, node);
     if (who != NULL &&
         (who->epoch < node_map(n)->epoch || (node_may_guess(n, node) && node_map_is_decided(n)))) {
-        struct frame f = {.kind = FRAME_MAP, .body = maps_bytes(n->maps)};
-        peers_send(n->peers, node, &f, false); /* lost with the link: the next one begins with it */
+        node_send_map(n, node);
     }
+}
+
+/* That feature level, or the lowest that a peer greeted with. */
+static uint32_t node_lowest_level(const struct node *n, uint32_t level)
+{
+    for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
+        const struct peer_identity *who = peers_identity(n->peers, id);
+        level = who != NULL && who->feature_level < level ? who->feature_level : level;
+    }
+    return level;
 }
 
 uint32_t node_level(const struct node *n)
 {
     const struct map *map = node_map(n);
-    uint32_t level = map->feature_level;
     bool is_guess = map->epoch == 1 && !n->knows_level && n->peers != NULL;
-    for (uint32_t id = 1; is_guess && id <= map->node_count; id++) {
-        const struct peer_identity *who = peers_identity(n->peers, id);
-        level = who != NULL && who->feature_level < level ? who->feature_level : level;
-    }
-    return level;
+    return is_guess ? node_lowest_level(n, map->feature_level) : map->feature_level;
 }
 
 void node_tell_level(struct node *n)
@@ -97,8 +108,7 @@ static void node_on_adopted(void *ctx, const struct map *was)
                      map_node(map, id)->life);
         }
         if (id != n->config.self) {
-            struct frame f = {.kind = FRAME_MAP, .body = maps_bytes(n->maps)};
-            peers_send(n->peers, id, &f, false);
+            node_send_map(n, id);
         }
     }
     node_maybe_vote(n);
@@ -210,9 +220,11 @@ void node_on_map(struct node *n, uint32_t from, struct slice body)
 
 static void node_read_map(struct node *n, const struct meta *meta)
 {
-    dkv_err err = meta_is_beyond(meta)    ? DKV_UNSUPPORTED
-                  : meta_is_written(meta) ? node_offer_map(n, meta_map(meta), true)
-                                          : DKV_OK;
+    if (meta_is_beyond(meta)) {
+        node_too_old(n);
+        return;
+    }
+    dkv_err err = meta_is_written(meta) ? node_offer_map(n, meta_map(meta), true) : DKV_OK;
     if (err == DKV_UNSUPPORTED) {
         node_too_old(n);
     } else if (err != DKV_OK && err != DKV_CONDITION) {
@@ -262,13 +274,12 @@ static struct replica *node_map_leader(struct node *n)
  * an older program. */
 static uint32_t node_common_level(const struct node *n)
 {
-    uint32_t level = n->config.feature_level;
     for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
-        const struct peer_identity *who = id == n->config.self ? &n->identity : peers_identity(n->peers, id);
-        uint32_t theirs = node_is_up(n, id) ? who->feature_level : 0;
-        level = theirs < level ? theirs : level;
+        if (!node_is_up(n, id)) {
+            return 0;
+        }
     }
-    return level;
+    return node_lowest_level(n, n->config.feature_level);
 }
 
 static dkv_err node_propose_map(struct node *n, const struct map *map, struct replica_write *write,
