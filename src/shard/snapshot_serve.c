@@ -6,7 +6,7 @@
  *
  * What can go wrong: there is no such file (any more), or it cannot be read: the answer says so, and the node
  * waits for the next offer. A file that cannot be read, or that a node or a client fetches a second
- * time, is perhaps damaged: a new one is taken.
+ * time, is perhaps damaged: a new one is taken. A leader that cannot read the new ones either hands over.
  *
  * Clients, who make a backup, share one place for each file, which is free again behind the last piece; one
  * that finds it busy asks again soon. They never take so many places that followers have to wait. */
@@ -136,6 +136,29 @@ static void serving_read_work(struct job *job)
     }
 }
 
+/* Followers fetch from their leader alone, so under this one they would stay behind for good. */
+static void serve_give_up(struct snapshots *s, uint32_t group)
+{
+    dkv_err err = node_transfer(s->node, group, 0);
+    if (err != DKV_NOT_LEADER) {
+        log_warn("event=hand_over shard=%u reason=\"its snapshots cannot be read\" err=\"%s\"", group,
+                 err_text(err));
+    }
+}
+
+static void serving_on_unread(struct snapshots *s, const struct serving *v, struct snapshot_marked *m)
+{
+    uint32_t group = v->question.id.group;
+    if (m != NULL && !serve_suspect(s, m, true)) {
+        return;
+    }
+    log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", group,
+             (unsigned long long)v->question.id.index, err_text(v->err));
+    if (snapshots_unread(s, group) >= SNAPSHOT_FAILURES_ILL) {
+        serve_give_up(s, group);
+    }
+}
+
 static void serving_on_read(struct snapshot_job *j)
 {
     struct serving *v = serving_of(j);
@@ -149,10 +172,7 @@ static void serving_on_read(struct snapshot_job *j)
     struct snapshot_marked *m = snapshots_marked(s, &v->question.id);
     bool fits = v->question.offset + v->data.len <= v->bytes;
     if (v->err != DKV_OK || v->data.len == 0 || !fits) {
-        if (m == NULL || serve_suspect(s, m, true)) {
-            log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", v->question.id.group,
-                     (unsigned long long)v->question.id.index, err_text(v->err));
-        }
+        serving_on_unread(s, v, m);
         serving_answer(s, v, &p);
         serving_close(s, v);
         return;

@@ -600,7 +600,7 @@ START_TEST(a_damaged_file_is_refused_and_a_new_one_is_taken)
 }
 END_TEST
 
-START_TEST(a_leader_that_can_read_no_snapshot_says_so_and_spares_its_disk)
+START_TEST(a_leader_that_can_read_no_snapshot_says_so_and_hands_over)
 {
     struct info_check check = {0};
     uint32_t away = behind(19);
@@ -609,14 +609,15 @@ START_TEST(a_leader_that_can_read_no_snapshot_says_so_and_spares_its_disk)
     log_set_level(LOG_ERROR);
     memdisk_fail_reads(world->hosts[from].files, DKV_IO);
     restart(away);
-    pass(20000);
+    await_content(away, MANY);
+    ck_assert_uint_ne(leader(), from);
     ck_assert_uint_le(stats_at(from)->taken - taken, 5);
     info_first_failure(world->hosts[from].router, &check);
     ck_assert_ptr_nonnull(strstr(buf_text(&check.reason), "could not be read back"));
     buf_fini(&check.reason);
     memdisk_fail_reads(world->hosts[from].files, DKV_OK);
-    await_content(away, MANY);
     pass(20000);
+    ck_assert_uint_ne(leader(), from);
     info_first_failure(world->hosts[from].router, &check);
     ck_assert_uint_eq(check.reason.len, 0);
     world_free(world);
@@ -757,7 +758,7 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, what_does_not_fit_is_not_fetched_until_it_does);
     tcase_add_loop_test(t, a_damaged_file_is_refused_and_a_new_one_is_taken, 0, 9);
     tcase_add_test(t, a_file_that_is_replaced_meanwhile_is_fetched_to_its_end);
-    tcase_add_test(t, a_leader_that_can_read_no_snapshot_says_so_and_spares_its_disk);
+    tcase_add_test(t, a_leader_that_can_read_no_snapshot_says_so_and_hands_over);
     tcase_add_loop_test(t, a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own, 0, 4);
     tcase_add_test(t, a_read_that_waits_for_what_the_snapshot_holds_is_served_by_it);
     tcase_add_test(t, a_node_can_be_closed_at_any_step);
