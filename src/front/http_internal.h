@@ -145,9 +145,9 @@ bool http_answer_page(struct http_call *c, struct buf *allowed);
 
 bool http_terms_read(struct http_call *c);  /* consistency, age, session */
 bool http_terms_write(struct http_call *c); /* conditions, identity, session */
-/* Of an answer with a value: 200, or 304 if the client has it and says so by its ETag (If-None-Match). Then
- * its fields are sent without the body. */
-unsigned http_terms_status(const struct http_call *c, const struct reply *reply);
+/* As http_answer(), of the value that a get found: 200; 304, without the body, if the client has it
+ * (If-None-Match); 412 if it wants another (If-Match). */
+void http_answer_value(struct http_call *c, const struct reply *reply, const char *type, struct buf *body);
 
 /* ---- routes: each takes its call to an answer ---------------------------------------------------------- */
 

@@ -20,7 +20,7 @@ static void http_on_got(struct http_call *c, const struct reply *reply)
     buf_put_text(&body, ",\"value\":");
     value_put_json(reply->value, &body);
     buf_put_u8(&body, '}');
-    http_answer_json(c, http_terms_status(c, reply), &body);
+    http_answer_value(c, reply, "application/json", &body);
 }
 
 static void http_on_changed(struct http_call *c, const struct reply *reply)
@@ -34,7 +34,7 @@ static void http_on_got_raw(struct http_call *c, const struct reply *reply)
 {
     struct buf body = {0};
     buf_put(&body, value_unmarked(reply->value));
-    http_answer(c, http_terms_status(c, reply), "application/octet-stream", &body);
+    http_answer_value(c, reply, "application/octet-stream", &body);
 }
 
 static void http_on_got_value(struct http_call *c, const struct reply *reply)
@@ -49,7 +49,7 @@ static void http_on_got_value(struct http_call *c, const struct reply *reply)
         buf_printf(&body, ",\"ttl_ms\":%" PRIu64, reply->ttl_ms);
     }
     buf_put_u8(&body, '}');
-    http_answer_json(c, http_terms_status(c, reply), &body);
+    http_answer_value(c, reply, "application/json", &body);
 }
 
 static void http_on_changed_value(struct http_call *c, const struct reply *reply)

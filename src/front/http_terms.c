@@ -72,30 +72,45 @@ static bool http_read_tag(struct slice tag, struct request *q)
            (!has_id || q->condition_number > 0);
 }
 
-/* The weak comparison of RFC 9110, 8.8.3.2: a proxy that compresses puts W/ before a tag. */
 static bool http_tag_is_of(struct slice tag, const struct reply *reply)
 {
     struct request had = {0};
-    if (slice_has_prefix(tag, slice_str("W/"))) {
-        tag = slice_of(tag.data + 2, tag.len - 2);
-    }
     return slice_eq(tag, slice_str("*")) ||
            (http_read_tag(tag, &had) &&
             had.condition_number == (had.condition == CONDITION_ID ? reply->id : reply->version));
 }
 
-unsigned http_terms_status(const struct http_call *c, const struct reply *reply)
+/* Is the reply's among those tags? A proxy that compresses puts W/ before one, which counts only in the weak
+ * comparison (RFC 9110, 8.8.3.2). */
+static bool http_tags_have(struct slice tags, const struct reply *reply, bool weak)
 {
-    struct slice tags;
-    bool more = http_head_get(&c->web->head, "If-None-Match", &tags);
-    while (more) {
+    for (bool more = true; more;) {
         struct slice tag;
         more = slice_cut(&tags, ',', &tag);
-        if (http_tag_is_of(text_trim(tag), reply)) {
-            return 304;
+        tag = text_trim(tag);
+        if (weak && slice_has_prefix(tag, slice_str("W/"))) {
+            tag = slice_of(tag.data + 2, tag.len - 2);
+        }
+        if (http_tag_is_of(tag, reply)) {
+            return true;
         }
     }
-    return 200;
+    return false;
+}
+
+/* In the order of RFC 9110, 13.2.2. */
+void http_answer_value(struct http_call *c, const struct reply *reply, const char *type, struct buf *body)
+{
+    struct slice tags;
+    if (http_head_get(&c->web->head, "If-Match", &tags) && !http_tags_have(tags, reply, false)) {
+        buf_fini(body);
+        c->by_match = true;
+        http_answer_error(c,
+                          &(struct reply){.err = DKV_CONDITION, .id = reply->id, .version = reply->version});
+        return;
+    }
+    bool has_it = http_head_get(&c->web->head, "If-None-Match", &tags) && http_tags_have(tags, reply, true);
+    http_answer(c, has_it ? 304 : 200, type, body);
 }
 
 static bool http_take_match(struct http_call *c)

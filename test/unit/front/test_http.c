@@ -204,6 +204,14 @@ static const struct {
     {"PUT /kv/new\n" HOST "If-None-Match: *\n\nx", "200 *"},
     {"DELETE /kv/k?cas=1\n" HOST "\n", "409 *"},
     {"DELETE /kv/k\n" HOST "If-Match: \"2\"\n\n", "200 *"},
+    {"GET /kv/k\n" HOST "If-Match: \"2\"\n\n", "200 *"},
+    {"GET /kv/k\n" HOST "If-Match: *\n\n", "200 *"},
+    {"GET /v1/kv/k?raw\n" HOST "If-Match: \"1\", \"2\"\n\n", "200 2"},
+    {"GET /v1/kv/k?raw\n" HOST "If-Match: \"1\"\n\n", "412 {\"detail\":\"*\",\"version\":2,\"id\":*}"},
+    {"GET /v1/kv/k\n" HOST "If-Match: W/\"2\"\n\n", "412 *"},
+    {"GET /kv/k\n" HOST "If-Match: \"1\"\nIf-None-Match: \"2\"\n\n", "412 *"},
+    {"GET /kv/k\n" HOST "If-Match: \"2\"\nIf-None-Match: \"2\"\n\n", "304 *"},
+    {"GET /kv/new\n" HOST "If-Match: *\n\n", "404 *"},
     {"PUT /kv/k\n" HOST "If-Match: 2\n\nx", "422 *"},
     {"PUT /kv/k\n" HOST "If-Match: \"1\", \"2\"\n\nx", "422 *"},
     {"PUT /kv/k\n" HOST "If-None-Match: \"2\"\n\nx", "422 *"},
@@ -221,7 +229,7 @@ static const struct {
      "422 *PUT and DELETE*"},
 };
 
-START_TEST(a_write_counts_under_its_condition_alone)
+START_TEST(a_request_counts_under_its_condition_alone)
 {
     check(1, "PUT /kv/k\n" HOST "\n1", "200 *");
     check(1, "PUT /kv/k\n" HOST "\n2", "200 *");
@@ -466,7 +474,7 @@ Suite *http_suite(void)
     tcase_add_test(t, an_answer_says_where_it_comes_from);
     tcase_add_test(t, an_answer_without_room_is_refused_but_never_that_of_a_change);
     tcase_add_test(t, who_has_the_value_is_not_sent_it_again);
-    tcase_add_loop_test(t, a_write_counts_under_its_condition_alone, 0,
+    tcase_add_loop_test(t, a_request_counts_under_its_condition_alone, 0,
                         sizeof conditions / sizeof conditions[0]);
     tcase_add_test(t, an_etag_is_a_condition_that_survives_a_new_key_of_the_same_version);
     tcase_add_test(t, a_request_that_comes_again_is_answered_as_the_first_at_any_node);
