@@ -164,14 +164,18 @@ static bool http_head_is_same_origin(struct slice origin, struct slice host)
     return false; /* "null": a page that does not say where it is from */
 }
 
-/* What a page embeds is asked for without Origin, and whether it loads tells whether a key exists. A link may
- * be followed. */
-static bool http_head_is_embedded(const struct web_head *head)
+bool http_head_is_foreign(const struct web_head *head)
 {
     struct slice site;
-    struct slice dest;
     return http_head_get(head, "Sec-Fetch-Site", &site) && !text_is(site, "same-origin") &&
-           !text_is(site, "none") && http_head_get(head, "Sec-Fetch-Dest", &dest) &&
+           !text_is(site, "none");
+}
+
+/* What a page embeds is asked for without Origin. A link may be followed, but not to data (http_terms.c). */
+static bool http_head_is_embedded(const struct web_head *head)
+{
+    struct slice dest;
+    return http_head_is_foreign(head) && http_head_get(head, "Sec-Fetch-Dest", &dest) &&
            !text_is(dest, "document");
 }
 

@@ -59,6 +59,9 @@ struct http_call {
 /* Why a head is refused, and with which status; NULL: it is not. */
 const char *http_head_judge(const struct http_config *config, const struct web_head *head, unsigned *status);
 
+/* Does a browser say that a page of another origin is behind it? Without TLS it does so only to loopback. */
+bool http_head_is_foreign(const struct web_head *head);
+
 /* The value of a field, without blanks around it. False: there is none. A field that may come only once does
  * so in every head that is not refused. */
 bool http_head_get(const struct web_head *head, const char *name, struct slice *value);

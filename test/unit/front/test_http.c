@@ -184,6 +184,19 @@ START_TEST(who_has_the_value_is_not_sent_it_again)
 }
 END_TEST
 
+#define LINKED(site) HOST "Sec-Fetch-Site: " site "\nSec-Fetch-Dest: document\n\n"
+
+START_TEST(a_link_from_elsewhere_leads_to_no_data)
+{
+    check(1, "PUT /kv/k\n" HOST "\nv", "200 *");
+    check(2, "GET /v1/kv/k?raw\n" LINKED("cross-site"), "403 *");
+    check(2, "GET /v1/kv/missing?raw\n" LINKED("same-site"), "403 *");
+    check(2, "GET /v1/scan\n" LINKED("cross-site"), "403 *");
+    check(2, "GET /livez\n" LINKED("cross-site"), "200 *");
+    check(2, "GET /v1/kv/k?raw\n" LINKED("none"), "200 v");
+}
+END_TEST
+
 /* On a key that was put twice. */
 static const struct {
     const char *request;
@@ -477,6 +490,7 @@ Suite *http_suite(void)
     tcase_add_loop_test(t, a_request_counts_under_its_condition_alone, 0,
                         sizeof conditions / sizeof conditions[0]);
     tcase_add_test(t, an_etag_is_a_condition_that_survives_a_new_key_of_the_same_version);
+    tcase_add_test(t, a_link_from_elsewhere_leads_to_no_data);
     tcase_add_test(t, a_request_that_comes_again_is_answered_as_the_first_at_any_node);
     tcase_add_test(t, a_request_that_waited_for_longer_than_it_may_take_is_not_done);
     tcase_add_loop_test(t, what_makes_no_sense_is_refused_by_name, 0, sizeof queries / sizeof queries[0]);
