@@ -44,14 +44,16 @@ static void status_state(struct table *t, const struct shard_view *v)
 
 static void status_row(struct table *t, const struct shard_view *v)
 {
+    const uint64_t figures[] = {v->term, v->commit, v->applied, v->lag, v->keys, v->bytes};
     table_printf(t, "%" PRIu64, v->id);
     table_put(t, slice_or(v->leader, "-"));
-    table_printf(t, "%" PRIu64, v->term);
-    table_printf(t, "%" PRIu64, v->commit);
-    table_printf(t, "%" PRIu64, v->applied);
-    table_printf(t, "%" PRIu64, v->lag);
-    table_printf(t, "%" PRIu64, v->keys);
-    table_printf(t, "%" PRIu64, v->bytes);
+    for (size_t i = 0; i < sizeof figures / sizeof figures[0]; i++) {
+        if (v->check_count == 0) { /* no replica has answered: 0 keys would read as lost ones */
+            table_put(t, slice_str("-"));
+        } else {
+            table_printf(t, "%" PRIu64, figures[i]);
+        }
+    }
     table_put_list(t, v->replicas, v->replica_count);
     status_state(t, v);
 }

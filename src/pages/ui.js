@@ -2,9 +2,10 @@
 'use strict';
 
 const pause_ms = 2000;
+const patience_ms = 8000; // more than a node waits for others
 
 async function ask(path) {
-  return (await fetch(path)).json();
+  return (await fetch(path, { signal: AbortSignal.timeout(patience_ms) })).json();
 }
 
 /* Cells are text, {text, bad}, or {text, link}; numbers stand at the right. */
@@ -43,7 +44,8 @@ function nodeRow(node, disks) {
 
 function shardRow(shard) {
   const leader = { text: shard.leader || 'none', bad: !shard.leader };
-  return [shard.id, leader, shard.replicas.join(' '), shard.keys, shard.bytes, shard.lag];
+  const figures = [shard.keys, shard.bytes, shard.lag].map((n) => (shard.checks.length > 0 ? n : '-')); // nobody answered
+  return [shard.id, leader, shard.replicas.join(' '), ...figures];
 }
 
 async function look() {
@@ -59,6 +61,8 @@ async function look() {
   } catch {
     words.textContent = 'The node does not answer.';
     words.className = 'bad';
+    show('nodes', [], []);
+    show('shards', [], []);
   }
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The HTTP port does what /openapi.json says of it, and a browser that reaches nothing else can read and use it at /docs and
-# /redoc.
+# /redoc. With PICTURES=DIR it leaves pictures of the pages there.
+# Long: a browser is slow.
 source "$(dirname "$0")/../lib/cluster.sh"
 web=$(cd "$(dirname "$0")/../web" && pwd)
 root=$(cd "$web/../.." && pwd)
@@ -22,7 +23,7 @@ say "and true"
 expect 0 node "$web/api.js" "$url" "$root/src/front/http_routes.c"
 
 say "Swagger UI and ReDoc work in a browser"
-expect 0 env TMPDIR="$DIR" node "$web/browser.js" "$url" "${PICTURES:-$DIR}"
+expect 0 env TMPDIR="$DIR" node "$web/browser.js" "$(command -v chromium)" "$url" "${PICTURES:-}"
 
 say "without a quorum, too, it answers as described"
 node_kill n1

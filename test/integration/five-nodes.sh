@@ -51,3 +51,10 @@ for name in "${NAMES[@]}"; do
     wait_until 20 "a put through $name" quiet ctl_at "$name" -t 5s put "$key" "after $name"
     expect_out "after $name" ctl_but "$leader" get "$key"
 done
+
+say "its other replicas die, too: status does not say that the shard is empty"
+for name in "${replicas[@]}"; do
+    [[ $name == "$leader" ]] || node_kill "$name"
+done
+expect 0 ctl_at "$outsider" status
+grep -qE '^1(\s+-){7}\s+n.*leaderless$' <<<"$OUT" || fail "status says: $OUT"

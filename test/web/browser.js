@@ -1,10 +1,10 @@
-/* browser.js URL DIRECTORY - open the pages of a node in Chromium and use them as a person would: look at the cluster,
+/* browser.js CHROMIUM URL [DIRECTORY] - open the pages of a node and use them as a person would: look at the cluster,
  * go on to /docs, put a key with "Try it out" and get it again, and find the description of that in /redoc. Nothing may
- * go to another host, and the console has to stay empty. Pictures of the pages go to the directory. */
+ * go to another host, and the console has to stay empty. Pictures of the pages go to the directory, if one is named. */
 'use strict';
 const { chromium } = require('playwright-core');
 
-const [, , base, directory] = process.argv;
+const [, , executablePath, base, directory] = process.argv;
 const complaints = [];
 
 function expect(holds, words) {
@@ -26,6 +26,12 @@ function watch(page) {
       complaints.push(`went elsewhere: ${request.url()}`);
     }
   });
+}
+
+async function picture(page, name, fullPage = false) {
+  if (directory) {
+    await page.screenshot({ path: `${directory}/${name}.png`, fullPage });
+  }
 }
 
 /* Open an operation, fill in its form, send it; what it shows of the answer. */
@@ -50,14 +56,28 @@ async function tryOut(page, id, fields, body) {
 async function useDocs(page) {
   await page.goto(`${base}/`);
   await page.locator('#shards td').first().waitFor();
-  await page.screenshot({ path: `${directory}/ui.png` });
+  await picture(page, 'ui');
   await page.locator('a[href=docs]').click();
   await page.locator('.title', { hasText: 'dkv' }).waitFor();
   const put = await tryOut(page, 'Keys-putKv', { key: 'from a/browser' }, '{"value": "typed by hand"}');
   expect(put.status.startsWith('200') && put.body.status === 'ok', `the put: ${JSON.stringify(put)}`);
   const got = await tryOut(page, 'Keys-getKv', { key: 'from a/browser' });
   expect(got.status.startsWith('200') && got.body.value === 'typed by hand', `the get: ${JSON.stringify(got)}`);
-  await page.screenshot({ path: `${directory}/docs.png`, fullPage: true });
+  await tryOut(page, 'Keys-putEntry', { key: 'example' });
+  const stored = await (await fetch(`${base}/v1/kv/example?raw`)).text();
+  expect(stored === 'hello world', `a put of bytes as it is offered stores '${stored}'`);
+  await picture(page, 'docs', true);
+}
+
+/* A node that is frozen takes requests, and answers none. */
+async function useFrozen(page) {
+  await page.goto(`${base}/`);
+  await page.locator('#shards td').first().waitFor();
+  await page.route('**/health', () => {});
+  await page.locator('#health', { hasText: 'does not answer' }).waitFor();
+  expect(await page.locator('td').count() === 0, 'the tables of a node that does not answer are still shown');
+  await page.unroute('**/health');
+  await page.locator('#shards td').first().waitFor();
 }
 
 async function useRedoc(page) {
@@ -66,13 +86,13 @@ async function useRedoc(page) {
   await page.locator('input[placeholder="Search..."]').fill('store');
   await page.locator('[role=search] li', { hasText: '/kv/{key}' }).first().click();
   await page.locator('h2', { hasText: 'Store a value' }).first().waitFor();
-  await page.screenshot({ path: `${directory}/redoc.png` });
+  await picture(page, 'redoc');
 }
 
 (async () => {
-  const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] });
+  const browser = await chromium.launch({ executablePath });
   try {
-    for (const use of [useDocs, useRedoc]) {
+    for (const use of [useDocs, useRedoc, useFrozen]) {
       const page = await browser.newPage({ viewport: { width: 1280, height: 1000 } });
       page.setDefaultTimeout(60000);
       watch(page);
