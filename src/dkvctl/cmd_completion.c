@@ -53,7 +53,7 @@ static const char completion_fish[] =
     "    for line in ($words[1] completion -- $words[2..-1] \"$part\" 2>/dev/null)\n"
     "        switch $line\n"
     "            case 'FILE*'\n"
-    "                string join \\n -- $flag(__fish_complete_path \"$path\")\n"
+    "                string join \\n -- $flag(complete -C \"__dkvctl_none $path\")\n"
     "            case 'DIR*'\n"
     "                string join \\n -- $flag(__fish_complete_directories \"$path\")\n"
     "            case '*'\n"

@@ -93,8 +93,9 @@ if quiet command -v fish; then
     ask_fish() { fish --no-config -c 'dkvctl completion fish | source; complete -C $argv[1]' "$1" | cut -f 1 | tr '\n' ' '; }
     [[ $(ask_fish 'dkvctl cluster ki') == 'kill ' ]] || fail "fish: cluster ki becomes $(ask_fish 'dkvctl cluster ki')"
     [[ $(ask_fish 'dkvctl --output=js') == '--output=json --output=jsonl ' ]] || fail "fish does not complete --output="
-    [[ $(ask_fish "dkvctl import $BIN/dkvct") == "$BIN/dkvctl " ]] || fail "fish does not complete files"
-    [[ $(ask_fish "dkvctl --session=$BIN/dkvct") == "--session=$BIN/dkvctl " ]] || fail "fish: no files behind ="
+    mkdir "$HOME/a b" && touch "$HOME/a b/words"
+    [[ $(ask_fish 'dkvctl import ~/a\ b/wo') == *'/a b/words ' ]] || fail "fish does not complete files"
+    [[ $(ask_fish "dkvctl --session=$HOME/a\\ b/wo") == "--session=$HOME/a b/words " ]] || fail "fish: no files behind ="
     ln -s "$BIN/dkvctl" "$HOME/dkvctl"
     [[ $(ask_fish \~'/dkvctl cluster ki') == 'kill ' ]] || fail "fish does not find a program at home"
     say "fish"

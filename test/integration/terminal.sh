@@ -14,7 +14,7 @@ cluster_wait_spread
 # The command with a terminal of its own for stdin, stdout and stderr; what it printed is in SAID, its code in CODE.
 at_terminal() { # WORDS
     CODE=0
-    SAID=$(script -qec "$BIN/dkvctl -e $ENDPOINTS $1" /dev/null </dev/null) || CODE=$?
+    SAID=$(script -qec "${BIN@Q}/dkvctl -e $ENDPOINTS $1" /dev/null </dev/null) || CODE=$?
 }
 
 ctl put text 'plain words' >/dev/null
@@ -55,7 +55,7 @@ if can_talk; then
     [[ -z $SAID ]] || fail "--quiet shows ${SAID@Q}"
     say "how far it is, how fast and how long still, when data goes elsewhere"
 
-    talk_begin "$BIN/dkvctl -e $ENDPOINTS"
+    talk_begin "${BIN@Q}/dkvctl -e $ENDPOINTS"
     talk_hear 'dkv> '
     talk_type $'PUT k "a b"\n'
     talk_hear $'\nOK'
@@ -114,7 +114,7 @@ if can_talk; then
     [[ $(stat -c %a "$past" "$(dirname "$past")") == $'600\n700' ]] || fail "others can read the history"
     grep -q 'incr n 5' "$past" || fail "the history does not have what was typed"
     ! grep -qE '^put|more|^ ' "$past" || fail "the history has values, or a line that began with a blank"
-    talk_begin "$BIN/dkvctl -e $ENDPOINTS"
+    talk_begin "${BIN@Q}/dkvctl -e $ENDPOINTS"
     talk_hear 'dkv> '
     talk_type $'\e[A\e[A\n' # the last but one
     talk_hear $'\nNOT_FOUND'

@@ -5,7 +5,7 @@
 # shellcheck shell=bash disable=SC2154  # variables of cluster.sh
 
 clock_begin() {
-    CLOCK_LIBRARY=$(find /usr/lib -name libfaketimeMT.so.1 2>/dev/null | head -n 1)
+    CLOCK_LIBRARY=$(find /usr/lib -name libfaketimeMT.so.1 -print -quit 2>/dev/null || true) # not all may be readable
     [[ -n $CLOCK_LIBRARY ]] || { say "NOT SHOWN: there is no libfaketime (package faketime)" && exit 77; }
 }
 
