@@ -539,15 +539,26 @@ static size_t memdisk_sector_end(size_t at)
     return (at / MEMDISK_SECTOR + 1) * MEMDISK_SECTOR;
 }
 
+static bool memdisk_sector_is_same(const struct buf *a, const struct buf *b, size_t at)
+{
+    return memcmp(a->data + at, b->data + at, MEMDISK_SECTOR) == 0;
+}
+
 /* Make to like from, which is as long, where they differ: as fate has it. */
 static void memdisk_copy_torn(struct buf *to, const struct buf *from, struct rng *rng)
 {
     enum memdisk_fate fate = (enum memdisk_fate)rng_below(rng, MEMDISK_FATES);
     size_t end = to->len;
+    while (end >= MEMDISK_SECTOR && memdisk_sector_is_same(to, from, end - MEMDISK_SECTOR)) {
+        end -= MEMDISK_SECTOR; /* most of a segment: byte by byte that is slow under the sanitizers */
+    }
     while (end > 0 && to->data[end - 1] == from->data[end - 1]) {
         end--;
     }
     size_t at = 0;
+    while (at + MEMDISK_SECTOR <= end && memdisk_sector_is_same(to, from, at)) {
+        at += MEMDISK_SECTOR;
+    }
     while (at < end && to->data[at] == from->data[at]) {
         at++;
     }
