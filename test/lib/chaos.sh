@@ -68,6 +68,7 @@ chaos_end() {
     fi
     chaos_tell end # nodes hold the pipe, too: closing it would not end it
     wait "$CHAOS" || code=$?
+    nodes_are_alive
     [[ $code == 0 ]] || keep_and_leave "$code"
     for name in "${!PIDS[@]}"; do
         node_stop "$name"
@@ -84,11 +85,12 @@ keep_and_leave() { # CODE
 # had (3), did not outlast the fault: that is a verdict, like a write that is missing.
 node_has_ended() { # NAME
     local said
+    KEEP=1
     node_wait "$1" 1
     said="node $1 has ended with exit code $EXIT_CODE: $(tail -n 3 "$DIR/$1.log")"
-    [[ $EXIT_CODE == [34] ]] || fail "$said"
+    [[ -n ${CHAOS:-} && $EXIT_CODE == [34] ]] || fail "$said"
     say "violation: $said"
-    keep_and_leave 9
+    exit 9
 }
 
 # Some time, for a fault or between two: no moment is better than another.
