@@ -6,7 +6,7 @@
  *
  * What can go wrong: there is no such file (any more), or it cannot be read: the answer says so, and the node
  * waits for the next offer. A file that cannot be read, or that a node or a client fetches a second
- * time, is perhaps damaged: a new one is taken. A leader that cannot read the new ones either hands over.
+ * time, is perhaps damaged: a new one is taken. A leader whose reads keep failing hands over.
  *
  * Clients, who make a backup, share one place for each file, which is free again behind the last piece; one
  * that finds it busy asks again soon. They never take so many places that followers have to wait. */
@@ -154,7 +154,8 @@ static void serving_on_unread(struct snapshots *s, const struct serving *v, stru
     }
     log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", group,
              (unsigned long long)v->question.id.index, err_text(v->err));
-    if (snapshots_unread(s, group) >= SNAPSHOT_FAILURES_ILL) {
+    bool for_follower = v->to != s->node->config.self; /* a client can ask another replica */
+    if (for_follower && snapshots_unread(s, group) >= SNAPSHOT_FAILURES_ILL) {
         serve_give_up(s, group);
     }
 }
