@@ -40,14 +40,20 @@ static bool http_take_consistency(struct http_call *c, enum consistency *out)
                        "enum");
 }
 
+/* What becomes of the window that it opened would tell a page whether a key exists. */
+bool http_terms_origin(struct http_call *c)
+{
+    bool foreign = http_head_is_foreign(&c->web->head);
+    if (foreign) {
+        http_answer_detail(c, 403, "pages of other origins may not lead to data: enter the address yourself");
+    }
+    return !foreign;
+}
+
 bool http_terms_read(struct http_call *c)
 {
     struct request *q = &c->call.request;
-    if (http_head_is_foreign(&c->web->head)) { /* what becomes of a window tells whether a key exists */
-        http_answer_detail(c, 403, "pages of other origins may not lead to data: enter the address yourself");
-        return false;
-    }
-    if (!http_terms_common(c) || !http_take_consistency(c, &q->consistency) ||
+    if (!http_terms_origin(c) || !http_terms_common(c) || !http_take_consistency(c, &q->consistency) ||
         !http_take_ms(c, PARAM_MAX_STALE, UINT32_MAX, &q->max_stale_ms)) {
         return false;
     }

@@ -193,7 +193,7 @@ void http_watch(struct http_call *c)
     }
     q->op = OP_WATCH;
     q->by_prefix = !http_has(c, PARAM_KEY);
-    if (!http_take_key(c, q->by_prefix ? PARAM_PREFIX : PARAM_KEY, &q->key)) {
+    if (!http_terms_origin(c) || !http_take_key(c, q->by_prefix ? PARAM_PREFIX : PARAM_KEY, &q->key)) {
         return;
     }
     if (!q->by_prefix && q->key.len == 0) {

@@ -192,6 +192,7 @@ START_TEST(a_link_from_elsewhere_leads_to_no_data)
     check(2, "GET /v1/kv/k?raw\n" LINKED("cross-site"), "403 *");
     check(2, "GET /v1/kv/missing?raw\n" LINKED("same-site"), "403 *");
     check(2, "GET /v1/scan\n" LINKED("cross-site"), "403 *");
+    check(2, "GET /v1/watch?prefix=k\n" LINKED("cross-site"), "403 *");
     check(2, "GET /livez\n" LINKED("cross-site"), "200 *");
     check(2, "GET /v1/kv/k?raw\n" LINKED("none"), "200 v");
 }
