@@ -618,6 +618,7 @@ START_TEST(a_leader_that_can_read_no_snapshot_says_so_and_hands_over)
     memdisk_fail_reads(world->hosts[from].files, DKV_OK);
     pass(20000);
     ck_assert_uint_ne(leader(), from);
+    ck_assert_uint_le(stats_at(from)->taken - taken, 5);
     info_first_failure(world->hosts[from].router, &check);
     ck_assert_uint_eq(check.reason.len, 0);
     world_free(world);
