@@ -19,8 +19,8 @@ static void shard_list_table(const struct ctl *ctl, const struct status_view *s)
             table_printf(&t, "%" PRIu64, v.id);
             table_put(&t, slice_or(v.leader, "-"));
             table_put_list(&t, v.replicas, v.replica_count);
-            table_printf(&t, "%" PRIu64, v.keys);
-            table_printf(&t, "%" PRIu64, v.bytes);
+            table_put_figure(&t, v.keys, v.known);
+            table_put_figure(&t, v.bytes, v.known);
         }
     }
     table_print(ctl, &t);

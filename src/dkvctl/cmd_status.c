@@ -48,11 +48,7 @@ static void status_row(struct table *t, const struct shard_view *v)
     table_printf(t, "%" PRIu64, v->id);
     table_put(t, slice_or(v->leader, "-"));
     for (size_t i = 0; i < sizeof figures / sizeof figures[0]; i++) {
-        if (v->check_count == 0) { /* no replica has answered: 0 keys would read as lost ones */
-            table_put(t, slice_str("-"));
-        } else {
-            table_printf(t, "%" PRIu64, figures[i]);
-        }
+        table_put_figure(t, figures[i], v->known);
     }
     table_put_list(t, v->replicas, v->replica_count);
     status_state(t, v);

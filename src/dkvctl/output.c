@@ -6,6 +6,7 @@
 #include "dkvctl/ctl.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -185,6 +186,15 @@ void table_put_list(struct table *t, const struct slice *names, size_t n)
     }
     table_put(t, buf_slice(&list));
     buf_fini(&list);
+}
+
+void table_put_figure(struct table *t, uint64_t figure, bool known)
+{
+    if (known) {
+        table_printf(t, "%" PRIu64, figure);
+    } else {
+        table_put(t, slice_str("-"));
+    }
 }
 
 void table_printf(struct table *t, const char *format, ...)

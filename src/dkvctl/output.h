@@ -69,6 +69,7 @@ struct table {
 void table_init(struct table *t, const char *const *headings, size_t columns);
 void table_put(struct table *t, struct slice cell);
 void table_put_list(struct table *t, const struct slice *names, size_t n); /* with commas between */
+void table_put_figure(struct table *t, uint64_t figure, bool known);       /* else a dash */
 void table_printf(struct table *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void table_print(const struct ctl *ctl, struct table *t);
 void table_fini(struct table *t);

@@ -44,7 +44,7 @@ function nodeRow(node, disks) {
 
 function shardRow(shard) {
   const leader = { text: shard.leader || 'none', bad: !shard.leader };
-  const figures = [shard.keys, shard.bytes, shard.lag].map((n) => (shard.checks.length > 0 ? n : '-')); // nobody answered
+  const figures = [shard.keys, shard.bytes, shard.lag].map((n) => n ?? '-');
   return [shard.id, leader, shard.replicas.join(' '), ...figures];
 }
 

@@ -75,6 +75,7 @@ static bool shard_view_read(const struct pack_value *v, struct shard_view *out)
     }
     out->leads = pack_find_u64(v, "leads") != 0;
     out->term = pack_find_u64(v, "term");
+    out->known = out->term > 0; /* a group is founded in term 1 */
     out->commit = pack_find_u64(v, "commit");
     out->applied = pack_find_u64(v, "applied");
     out->last = pack_find_u64(v, "last");
@@ -125,6 +126,11 @@ void status_view_fini(struct status_view *s)
 static struct json *shard_name_json(struct slice name)
 {
     return name.len > 0 ? json_new_bytes(name) : json_new_null();
+}
+
+static struct json *shard_figure_json(const struct shard_view *v, uint64_t figure)
+{
+    return v->known ? json_new_number(figure) : json_new_null();
 }
 
 static struct json *shard_member_json(const struct shard_member *m)
@@ -180,13 +186,13 @@ struct json *shard_view_json(const struct shard_view *v)
     struct json *members = json_new_array();
     json_set(shard, "id", json_new_number(v->id));
     json_set(shard, "leader", shard_name_json(v->leader));
-    json_set(shard, "term", json_new_number(v->term));
-    json_set(shard, "commit", json_new_number(v->commit));
-    json_set(shard, "applied", json_new_number(v->applied));
-    json_set(shard, "last", json_new_number(v->last));
-    json_set(shard, "lag", json_new_number(v->lag));
-    json_set(shard, "keys", json_new_number(v->keys));
-    json_set(shard, "bytes", json_new_number(v->bytes));
+    json_set(shard, "term", shard_figure_json(v, v->term));
+    json_set(shard, "commit", shard_figure_json(v, v->commit));
+    json_set(shard, "applied", shard_figure_json(v, v->applied));
+    json_set(shard, "last", shard_figure_json(v, v->last));
+    json_set(shard, "lag", shard_figure_json(v, v->lag));
+    json_set(shard, "keys", shard_figure_json(v, v->keys));
+    json_set(shard, "bytes", shard_figure_json(v, v->bytes));
     json_set(shard, "replicas", shard_replicas_json(v));
     for (size_t i = 0; i < v->member_count; i++) {
         json_add(members, shard_member_json(&v->members[i]));
@@ -202,8 +208,8 @@ static struct json *shard_view_short_json(const struct shard_view *v)
     json_set(shard, "id", json_new_number(v->id));
     json_set(shard, "leader", shard_name_json(v->leader));
     json_set(shard, "replicas", shard_replicas_json(v));
-    json_set(shard, "keys", json_new_number(v->keys));
-    json_set(shard, "bytes", json_new_number(v->bytes));
+    json_set(shard, "keys", shard_figure_json(v, v->keys));
+    json_set(shard, "bytes", shard_figure_json(v, v->bytes));
     return shard;
 }
 

@@ -29,6 +29,7 @@ struct shard_view {
     uint64_t id;
     struct slice leader; /* empty: none, or not known */
     bool leads;          /* it has answered itself, and has committed in its term */
+    bool known;          /* a replica has told the figures; else they are 0, which would read as lost keys */
     uint64_t term;
     uint64_t commit;
     uint64_t applied;

@@ -58,3 +58,9 @@ for name in "${replicas[@]}"; do
 done
 expect 0 ctl_at "$outsider" status
 grep -qE '^1(\s+-){7}\s+n.*leaderless$' <<<"$OUT" || fail "status says: $OUT"
+expect 0 ctl_at "$outsider" shard list
+grep -qE '^1\s.*\s-\s+-$' <<<"$OUT" || fail "shard list says: $OUT"
+expect 0 ctl_at "$outsider" -o json shard show 1
+[[ $OUT == *'"keys":null,"bytes":null,'* ]] || fail "shard show says: $OUT"
+expect 0 ctl_at "$outsider" -o json status
+[[ $OUT == *'"keys":'[0-9]* ]] || fail "nothing is known of the shards that $outsider has: $OUT"
