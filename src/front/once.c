@@ -35,8 +35,7 @@ void once_admit(struct router_call *call)
     if (q->forwarded) {
         return;
     }
-    if (!op_is_write(q->op) || q->until == 0 || !write_id_is_set(&q->id) ||
-        !once_counts(router_node(call->router))) {
+    if (!op_is_write(q->op) || q->until == 0 || !write_id_is_set(&q->id)) {
         q->id = (struct write_id){0};
         q->until = 0;
     }
@@ -99,11 +98,17 @@ bool once_stamp(struct router_call *call)
 {
     uint64_t now = node_clock(router_node(call->router));
     const struct request *q = &call->request;
-    if (!q->forwarded && q->until == 0 && !call->nameless && once_counts(router_node(call->router))) {
+    bool counts = once_counts(router_node(call->router));
+    if (!q->forwarded && q->until == 0 && !call->nameless && counts) {
         once_lend(call);
     }
     if (!once_repeats(call)) {
         return true;
+    }
+    if (!counts) { /* its client may have been told otherwise, while the level was a guess */
+        router_fail(call, DKV_TOO_LATE,
+                    "no identity counts until all nodes run a version of feature level 3");
+        return false;
     }
     if (call->request.until <= now) {
         router_fail(call, DKV_TOO_LATE, "its time was over when it came to be sent");

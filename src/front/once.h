@@ -14,11 +14,11 @@
  * While it is in doubt no refusal counts: only an answer that the shard's log gave ends it, or the deadline
  * as DKV_UNKNOWN, never as "not applied".
  *
- * An identity counts from feature level 3 on, and with an until. A write that brings none which counts gets
- * one of this node's, so that what is said above holds for it, too, from here on. Two cases go without, and
- * end as DKV_UNKNOWN when an answer is lost: NODE_IDENTITIES slow writes, each with NODE_WINDOW behind it,
- * hold all of them back; or the shard remembers as many writes as it may, which is for those who asked for
- * it. */
+ * An identity counts with an until; below feature level 3 such a write is refused, for its client would
+ * repeat it. From that level on a write that brings none which counts gets one of this node's, so that what
+ * is said above holds for it, too, from here on. Two cases go without, and end as DKV_UNKNOWN when an answer
+ * is lost: NODE_IDENTITIES slow writes, each with NODE_WINDOW behind it, hold all of them back; or the shard
+ * remembers as many writes as it may, which is for those who asked for it. */
 #ifndef DKV_FRONT_ONCE_H
 #define DKV_FRONT_ONCE_H
 

@@ -176,11 +176,11 @@ START_TEST(below_feature_level_3_no_identity_counts_and_hello_says_so)
         q.id = count(w, 1, 1).id;
         q.until = count(w, 1, 1).until;
         ask(w, copy, &q, &a);
-        ck_assert_int_eq(a.reply.err, DKV_OK);
-        ck_assert_uint_eq(a.reply.version, 2 * copy - 1); /* applied twice */
+        ck_assert_int_eq(a.reply.err, DKV_TOO_LATE); /* else both copies would be applied */
         ck_assert(!once_counts(w->hosts[copy].node));
         q.id = (struct write_id){0};
         ask(w, copy, &q, &a); /* nor does a node give any */
+        ck_assert_uint_eq(a.reply.version, copy);
         ck_assert_uint_eq(a.call.request.until, 0);
         ck_assert_uint_eq(a.call.request.id.sequence, 0);
     }
