@@ -53,7 +53,7 @@ static void leaders_begin_transfer(struct router_call *call, uint32_t to)
         router_fail(call, err, "the disk of that node is full (--disk-floor)");
     } else if (err == DKV_UNAVAILABLE) {
         router_fail(call, err,
-                    to != 0 ? "that node is down, or its replica far behind"
+                    to != 0 ? "that node is down or silent, or its replica far behind"
                             : "no other node with a replica of the shard is up");
     } else {
         router_again(call, err);

@@ -103,9 +103,18 @@ void node_balance_leaders(struct node *n)
 
 /* ---- handing over -------------------------------------------------------------------------------------- */
 
+/* Does that replica answer, and is it so close that no write waits long for it to lead? */
+static bool balance_is_close(struct replica *r, uint64_t heir)
+{
+    uint64_t match = 0;
+    const struct group *g = replica_group(r);
+    return group_is_in_step(g, heir) && group_match(g, heir, &match) &&
+           match + BALANCE_CLOSE >= replica_status(r)->commit;
+}
+
 /* The voter with the most of the log among those whose node is up; 0: there is none. One that died when the
  * shard had nothing to do has as much of it as any. One with a full disk would refuse writes: it counts as if
- * it were no longer close. One that is up but silent may be frozen: it comes last. */
+ * it were no longer close. One that is up but silent may be frozen: it comes after those that are close. */
 static uint64_t balance_heir(const struct node *n, struct replica *r)
 {
     const struct map_shard *shard = map_shard(node_map(n), replica_shard(r));
@@ -123,7 +132,7 @@ static uint64_t balance_heir(const struct node *n, struct replica *r)
             continue;
         }
         uint64_t worth = node_disk_is_full_at(n, there->node) ? match : match + BALANCE_CLOSE;
-        worth += group_is_in_step(replica_group(r), m->id) ? UINT64_MAX / 2 : 0;
+        worth += balance_is_close(r, m->id) ? UINT64_MAX / 2 : 0;
         if (best == 0 || worth > best_worth) {
             best = m->id;
             best_worth = worth;
@@ -141,15 +150,6 @@ dkv_err balance_hand_over(struct node *n, struct replica *r, uint64_t now_ms)
     return err;
 }
 
-/* Does that replica answer, and is it so close that no write waits long for it to lead? */
-static bool balance_is_close(const struct seat *seat, uint64_t heir)
-{
-    uint64_t match = 0;
-    const struct group *g = replica_group(seat->replica);
-    return group_is_in_step(g, heir) && group_match(g, heir, &match) &&
-           match + BALANCE_CLOSE >= replica_status(seat->replica)->commit;
-}
-
 dkv_err node_transfer(struct node *n, uint32_t shard, uint32_t to)
 {
     struct seat *seat = node_seat(n, shard);
@@ -161,7 +161,7 @@ dkv_err node_transfer(struct node *n, uint32_t shard, uint32_t to)
     if (to != 0 && heir == NULL) {
         return DKV_NOT_FOUND;
     }
-    if (heir != NULL && (!node_is_up(n, to) || !balance_is_close(seat, heir->id))) {
+    if (heir != NULL && (!node_is_up(n, to) || !balance_is_close(seat->replica, heir->id))) {
         return DKV_UNAVAILABLE;
     }
     if (heir != NULL && node_disk_is_full_at(n, to)) {

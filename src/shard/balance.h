@@ -7,8 +7,9 @@
  * knows to be committed. So leaders spread after a start, and come back after a restart, a pause or a full
  * disk, whoever led meanwhile. A node that keeps losing them asks later each time.
  *
- * What an operator transferred away by hand the node does not ask for, until it is started anew, leads that
- * shard again for another reason, or leaders are to be spread on request. */
+ * What it gave away by node_transfer(), at an operator's word or because it cannot read its snapshots, the
+ * node does not ask for, until it is started anew, leads that shard again for another reason, or leaders are
+ * to be spread on request. */
 #ifndef DKV_SHARD_BALANCE_H
 #define DKV_SHARD_BALANCE_H
 
@@ -47,8 +48,8 @@ struct claim {
 /* The leader of the shard in that seat may be another one. */
 void balance_role(struct node *n, struct seat *seat);
 
-/* Hand the leadership of that replica to the voter with the most of the log whose node is up, and answers if
- * any does. DKV_UNAVAILABLE: there is none, or this one does not lead. */
+/* Hand the leadership of that replica to the voter with the most of the log whose node is up, and which is
+ * close if any is. DKV_UNAVAILABLE: there is none, or this one does not lead. */
 dkv_err balance_hand_over(struct node *n, struct replica *r, uint64_t now_ms);
 
 /* End of a loop turn. */

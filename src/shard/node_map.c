@@ -202,20 +202,15 @@ static dkv_err node_offer_map(struct node *n, struct slice encoded, bool decided
 
 /* What cannot be read is believed to be of a newer program only if the sender greeted as one, and its
  * incarnation is recorded. */
-static void node_hear_map(struct node *n, uint32_t from, struct slice encoded, bool decided)
+void node_on_map(struct node *n, uint32_t from, struct slice body)
 {
     const struct peer_identity *who = peers_identity(n->peers, from);
-    dkv_err err = node_offer_map(n, encoded, decided);
+    dkv_err err = node_offer_map(n, body, !n->knows_level && node_may_guess(n, n->config.self));
     if (err == DKV_UNSUPPORTED && join_hears(&n->join, who) && who->feature_level > n->config.feature_level) {
         node_too_old(n);
     } else if (err != DKV_OK && err != DKV_CONDITION) {
         peers_note_bad_frame(n->peers, from, "map");
     }
-}
-
-void node_on_map(struct node *n, uint32_t from, struct slice body)
-{
-    node_hear_map(n, from, body, !n->knows_level && node_may_guess(n, n->config.self));
 }
 
 static void node_read_map(struct node *n, const struct meta *meta)
@@ -232,12 +227,13 @@ static void node_read_map(struct node *n, const struct meta *meta)
     }
 }
 
+/* The answer may be a newer program's guess: that this one is too old only a frame or the log can tell. */
 static void node_on_refreshed(struct forward *f, const struct reply *reply)
 {
     struct node *n = CONTAINER(f, struct node, refresh.ask);
     n->refresh.busy = false;
     if (reply->err == DKV_OK && n->state != NODE_CLOSING) {
-        node_hear_map(n, f->node, reply->value, false);
+        (void)node_offer_map(n, reply->value, false);
     }
 }
 

@@ -165,7 +165,7 @@ START_TEST(nobody_hands_over_to_a_node_that_is_down)
         struct request named = transfer(1, down == 2 ? "n2" : "n3");
         ask(w, 1, &named, &a);
         ck_assert_int_eq(a.reply.err, DKV_UNAVAILABLE);
-        ck_assert_str_eq(a.detail, "that node is down, or its replica far behind");
+        ck_assert_str_eq(a.detail, "that node is down or silent, or its replica far behind");
         ck_assert_uint_eq(world_leader(w, 1), 1);
         struct request best = transfer(1, ""); /* the dead one has as much of the log as the other */
         ask(w, 1, &best, &a);
@@ -203,6 +203,26 @@ START_TEST(a_frozen_node_is_no_heir_though_it_is_named)
     ck_assert_int_eq(node_transfer(w->hosts[1].node, 1, 2), DKV_UNAVAILABLE);
     ck_assert(!replica_status(node_replica(w->hosts[1].node, 1))->transferring);
     ck_assert_int_eq(node_transfer(w->hosts[1].node, 1, 3), DKV_OK);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(one_that_is_far_behind_is_no_heir_for_having_answered)
+{
+    struct world *w = running(3, 3);
+    pass_ms(w, 5000);
+    struct group *g = replica_group(world_replica(w, 1, 1));
+    const struct map_shard *shard = map_shard(w->map, 1);
+    uint64_t behind = map_replica_on(shard, 2)->id;
+    w->hosts[2].write_ms = 1000000;
+    while (replica_status(world_replica(w, 1, 1))->commit < UINT64_C(2) * BALANCE_CLOSE) {
+        put_noise(w, 1, 100, 1);
+    }
+    ck_assert(group_is_in_step(g, behind));
+    group_lost(g, map_replica_on(shard, 3)->id); /* its link was broken for a moment */
+    ck_assert_int_eq(node_transfer(w->hosts[1].node, 1, 0), DKV_OK);
+    pass_ms(w, 300);
+    ck_assert_int_eq(replica_status(world_replica(w, 3, 1))->role, ROLE_LEADER);
     world_free(w);
 }
 END_TEST
@@ -505,6 +525,26 @@ START_TEST(a_program_too_old_for_the_clusters_map_ends_itself)
 }
 END_TEST
 
+/* No program here writes a map of a level that this one cannot read: the answer is made up. */
+START_TEST(the_guess_of_a_newer_program_ends_nobody_who_asks_for_a_map)
+{
+    struct world *w = world_new(3, 3, 3, 1);
+    world_set_level(w, MAP_LEVEL_LEAST);
+    w->hosts[1].level = MAP_LEVEL_LEAST;
+    for (uint32_t node = 1; node <= 3; node++) {
+        world_start(w, node);
+    }
+    pass_ms(w, 5000);
+    struct node *n = w->hosts[1].node;
+    node_refresh_map(n);
+    ck_assert(n->refresh.busy);
+    n->refresh.ask.cb(&n->refresh.ask, &(struct reply){.value = slice_str("x")});
+    pass_ms(w, 100);
+    ck_assert_msg(w->hosts[1].up, "%s", w->hosts[1].why);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(garbage_is_no_map_of_a_newer_program)
 {
     struct world *w = running(3, 1);
@@ -529,6 +569,7 @@ Suite *cluster_suite(void)
     tcase_add_test(t, nobody_hands_over_to_a_node_that_is_down);
     tcase_add_loop_test(t, a_frozen_node_is_no_heir_while_another_answers, 2, 4);
     tcase_add_test(t, a_frozen_node_is_no_heir_though_it_is_named);
+    tcase_add_test(t, one_that_is_far_behind_is_no_heir_for_having_answered);
     tcase_add_test(t, the_last_node_waits_for_no_heir);
     tcase_add_test(t, a_node_whose_disk_was_lost_comes_back_with_all_data);
     tcase_add_test(t, a_node_can_be_given_up_again_and_again);
@@ -542,6 +583,7 @@ Suite *cluster_suite(void)
     tcase_add_test(t, before_there_is_a_first_map_no_node_uses_more_than_its_peers_know);
     tcase_add_test(t, the_feature_level_rises_when_the_last_node_runs_the_newer_program);
     tcase_add_test(t, a_program_too_old_for_the_clusters_map_ends_itself);
+    tcase_add_test(t, the_guess_of_a_newer_program_ends_nobody_who_asks_for_a_map);
     tcase_add_test(t, garbage_is_no_map_of_a_newer_program);
     suite_add_tcase(s, t);
     return s;
