@@ -379,13 +379,18 @@ void node_disk_admit(const struct node *n, const struct replica *r, struct messa
     }
 }
 
+bool node_disk_is_outgrown(const struct node *n, struct replica *r)
+{
+    return disk_has_floor(n) && snapshots_least_room(n->snapshots, r) > n->health.files_free;
+}
+
 bool node_disk_lets_snapshot(const struct node *n, struct replica *r)
 {
     const struct node_disk *d = &n->health;
     if (!disk_has_floor(n)) {
         return true;
     }
-    if (snapshots_least_room(n->snapshots, r) > d->files_free) {
+    if (node_disk_is_outgrown(n, r)) {
         return false; /* each attempt would fill the disk, and have puts refused */
     }
     if (d->health != DISK_FULL) {

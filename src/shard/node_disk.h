@@ -106,6 +106,9 @@ void node_disk_admit(const struct node *n, const struct replica *r, struct messa
  * free: it is tried. */
 bool node_disk_lets_snapshot(const struct node *n, struct replica *r);
 
+/* Its last snapshot did not fit, and there is no more room now. */
+bool node_disk_is_outgrown(const struct node *n, struct replica *r);
+
 /* Would a snapshot file of that size fit, by the last look? Without one it is tried. */
 bool node_disk_has_room_for(const struct node *n, uint64_t bytes);
 

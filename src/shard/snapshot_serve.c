@@ -31,6 +31,12 @@ static uint64_t serving_bit(const struct serving *v)
     return UINT64_C(1) << (v->to % 64);
 }
 
+/* Is a new file on its way in the place of that one, and has nothing gone wrong with it? */
+static bool serve_awaits_new(const struct snapshots *s, const struct snapshot_marked *m)
+{
+    return m->suspect && m->failures == 0 && (take_has(s, m->id.group) || s->asked[m->id.group] != 0);
+}
+
 /* False: one was a moment ago. unread: this node could not read it; else another says that it is damaged. */
 static bool serve_suspect(struct snapshots *s, struct snapshot_marked *m, bool unread)
 {
@@ -39,7 +45,7 @@ static bool serve_suspect(struct snapshots *s, struct snapshot_marked *m, bool u
     if (last->at_ms != 0 && now_ms < last->at_ms + SNAPSHOT_SUSPECT_MS) {
         return false;
     }
-    last->unread = unread ? snapshots_unread(s, m->id.group) + 1 : 0;
+    last->unread = unread ? snapshots_unread(s, m->id.group) + !serve_awaits_new(s, m) : 0;
     last->at_ms = now_ms;
     m->suspect = true;
     if (!take_has(s, m->id.group)) {

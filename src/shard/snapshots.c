@@ -193,6 +193,12 @@ uint32_t snapshots_unread(const struct snapshots *s, uint32_t group)
 void snapshots_explain(const struct snapshots *s, struct buf *out)
 {
     for (uint32_t i = 0; i < s->groups; i++) {
+        struct replica *r = node_replica(s->node, i);
+        if (r != NULL && node_disk_is_outgrown(s->node, r)) {
+            buf_printf(out, "the disk has no room for a snapshot of shard %u, so the journal cannot shrink",
+                       i);
+            return;
+        }
         if (s->marked[i].failures >= SNAPSHOT_FAILURES_ILL) {
             buf_printf(
                 out,

@@ -229,7 +229,8 @@ bool snapshots_are_urgent(const struct snapshots *s);
  * count as one. */
 void snapshots_pause(struct snapshots *s, uint64_t now_ms);
 
-/* How many files of that group in a row could not be read; 0 when the last one was a while ago. */
+/* How many files of that group in a row could not be read, of which one that cannot be replaced counts again
+ * and again; 0 when the last one was a while ago. */
 uint32_t snapshots_unread(const struct snapshots *s, uint32_t group);
 
 /* Room is missing: the journal keeps no files for reuse. */

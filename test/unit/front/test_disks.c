@@ -364,9 +364,14 @@ START_TEST(a_snapshot_that_filled_the_disk_is_not_tried_again_until_there_is_mor
     pass_ms(world, 20000);
     ck_assert_uint_eq(snapshots_stats(n->snapshots)->failed, 1);
     ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+    struct buf why = {0};
+    node_explain_snapshots(n, &why);
+    ck_assert_ptr_nonnull(strstr(buf_text(&why), "no room for a snapshot of shard 1"));
+    buf_fini(&why);
     uint64_t before = world_disk_usage(files).bytes;
     memdisk_limit(files, before + 2000000);
     pass_ms(world, 2000);
+    ck_assert(!node_disk_is_outgrown(n, node_replica(n, SHARD)));
     node_snapshot_all(n);
     pass_ms(world, 2000);
     ck_assert_uint_gt(world_disk_usage(files).bytes, before + 500000);

@@ -625,6 +625,25 @@ START_TEST(a_leader_that_can_read_no_snapshot_says_so_and_hands_over)
 }
 END_TEST
 
+START_TEST(one_bad_file_moves_no_leader_however_long_the_next_one_takes)
+{
+    char name[SNAPFILE_NAME_BYTES];
+    uint32_t away = behind(19);
+    uint32_t from = leader();
+    struct snapshots *s = world->hosts[from].node->snapshots;
+    log_set_level(LOG_ERROR);
+    ck_assert_uint_eq(files_at(from, name), 1);
+    memdisk_drop(world->hosts[from].files, name);
+    s->retry_at_ms = s->look_ms = world->now_ms + UINT64_C(4) * SNAPSHOT_SUSPECT_MS;
+    restart(away);
+    pass(UINT64_C(4) * SNAPSHOT_SUSPECT_MS - 100);
+    ck_assert_uint_eq(snapshots_unread(s, SHARD), 1);
+    await_content(away, MANY);
+    ck_assert_uint_eq(leader(), from);
+    world_free(world);
+}
+END_TEST
+
 START_TEST(a_file_that_is_replaced_meanwhile_is_fetched_to_its_end)
 {
     uint32_t away = behind(23);
@@ -758,6 +777,7 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, a_receiver_whose_disk_fails_tries_again);
     tcase_add_test(t, what_does_not_fit_is_not_fetched_until_it_does);
     tcase_add_loop_test(t, a_damaged_file_is_refused_and_a_new_one_is_taken, 0, 9);
+    tcase_add_test(t, one_bad_file_moves_no_leader_however_long_the_next_one_takes);
     tcase_add_test(t, a_file_that_is_replaced_meanwhile_is_fetched_to_its_end);
     tcase_add_test(t, a_leader_that_can_read_no_snapshot_says_so_and_hands_over);
     tcase_add_loop_test(t, a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own, 0, 4);
