@@ -31,10 +31,8 @@ struct replay {
     bool numbered;                 /* end->number says which batch comes next: else any may */
 
     /* About the segment end->last. */
-    uint64_t unit_at;  /* where its last batch is, or else its header, */
-    uint64_t unit_len; /* and how long */
-    bool sealed;       /* it was read up to its seal */
-    bool ended;        /* it was read up to something that is no batch: the journal ends here */
+    bool sealed; /* it was read up to its seal */
+    bool ended;  /* it was read up to something that is no batch: the journal ends here */
 };
 
 static dkv_err replay_fails(struct replay *r, dkv_err err)
@@ -115,8 +113,8 @@ static dkv_err replay_list(struct replay *r)
     return err;
 }
 
-/* Read len bytes at offset into out, all of them. */
-static dkv_err replay_read(struct disk_file *file, uint64_t offset, size_t len, struct buf *out)
+/* Read the first len bytes into out, all of them. */
+static dkv_err replay_read(struct disk_file *file, size_t len, struct buf *out)
 {
     if (len == 0) {
         return DKV_OK;
@@ -126,7 +124,7 @@ static dkv_err replay_read(struct disk_file *file, uint64_t offset, size_t len, 
         return DKV_NO_MEMORY;
     }
     size_t got = 0;
-    dkv_err err = file->ops->read(file, offset, into, len, &got);
+    dkv_err err = file->ops->read(file, 0, into, len, &got);
     return err == DKV_OK && got < len ? DKV_IO : err;
 }
 
@@ -144,7 +142,7 @@ static dkv_err replay_load(struct replay *r, uint64_t generation)
     }
     err = file->ops->size(file, &bytes);
     if (err == DKV_OK && bytes <= SEGMENT_BYTES_MOST) {
-        err = replay_read(file, 0, (size_t)bytes, &r->image);
+        err = replay_read(file, (size_t)bytes, &r->image);
     }
     file->ops->close(file);
     if (err != DKV_OK) {
@@ -378,8 +376,7 @@ static dkv_err replay_batches(struct replay *r)
             return err;
         }
         end->number = h.number;
-        r->unit_at = end->offset;
-        r->unit_len = h.length;
+        end->mend_at = end->offset;
         end->offset += h.length;
     }
     return DKV_OK;
@@ -411,6 +408,19 @@ static bool replay_is_renamed(const struct replay *r, const struct segment_heade
            segment_owner_eq(&h->owner, &r->end->last.owner);
 }
 
+/* Gather what is to be written again: the last batch or the header, and zeroes where the next batch goes. It is taken from
+ * the image, which was checked: after a failed sync a second read may give other bytes than the first. */
+static dkv_err replay_gather_mend(struct replay *r)
+{
+    static const uint8_t zeroes[BATCH_HEAD_BYTES];
+    struct replay_end *end = r->end;
+    uint64_t rest = end->last.bytes - end->offset;
+    buf_reset(&end->mend);
+    buf_put(&end->mend, slice_of(r->image.data + end->mend_at, (size_t)(end->offset - end->mend_at)));
+    buf_put(&end->mend, slice_of(zeroes, rest < sizeof zeroes ? (size_t)rest : sizeof zeroes));
+    return buf_ok(&end->mend) ? DKV_OK : replay_fails(r, DKV_NO_MEMORY);
+}
+
 /* The segment before is complete, and this one was begun. */
 static dkv_err replay_go_over(struct replay *r, const struct segment_header *h)
 {
@@ -420,11 +430,11 @@ static dkv_err replay_go_over(struct replay *r, const struct segment_header *h)
     }
     end->last = *h;
     end->offset = SEGMENT_HEAD_BYTES;
+    end->mend_at = 0;
     r->seed = segment_seed(&h->owner);
-    r->unit_at = 0;
-    r->unit_len = SEGMENT_HEAD_BYTES;
     r->sealed = false;
-    return keep_ok(end->keep) ? replay_batches(r) : DKV_NO_MEMORY;
+    dkv_err err = keep_ok(end->keep) ? replay_batches(r) : DKV_NO_MEMORY;
+    return err != DKV_OK || r->read_only ? err : replay_gather_mend(r);
 }
 
 /* Read the segment at position i. */
@@ -457,25 +467,6 @@ static dkv_err replay_segment(struct replay *r, size_t i)
     return replay_go_over(r, &h);
 }
 
-/* Gather what is to be written again: the last unit, and zeroes where the next batch goes. */
-static dkv_err replay_gather_mend(struct replay *r)
-{
-    struct replay_end *end = r->end;
-    uint64_t rest = end->last.bytes - end->offset;
-    size_t zeroes = rest < BATCH_HEAD_BYTES ? (size_t)rest : BATCH_HEAD_BYTES;
-    end->mend_at = r->unit_at;
-    dkv_err err = replay_read(end->file, r->unit_at, (size_t)r->unit_len, &end->mend);
-    if (err != DKV_OK || zeroes == 0) {
-        return err;
-    }
-    uint8_t *into = buf_extend(&end->mend, zeroes);
-    if (into == NULL) {
-        return DKV_NO_MEMORY;
-    }
-    memset(into, 0, zeroes);
-    return DKV_OK;
-}
-
 /* Say that a batch was begun where the journal ends. If not even its header got there, nobody can tell it
  * from what an older segment has left. */
 static void replay_warn_of_tail(const struct replay *r)
@@ -504,9 +495,6 @@ static dkv_err replay_reopen(struct replay *r)
     }
     segment_name(end->last.generation, r->name);
     dkv_err err = disk->ops->open(disk, r->name, &end->file);
-    if (err == DKV_OK) {
-        err = replay_gather_mend(r);
-    }
     if (err != DKV_OK) {
         return replay_fails(r, err);
     }

@@ -117,6 +117,9 @@ static dkv_err rig_see_entry(void *ctx, uint32_t group, uint64_t index, const st
 static dkv_err rig_see_note(void *ctx, uint32_t key, struct slice value)
 {
     struct rig *r = ctx;
+    if (r->on_note != NULL) {
+        r->on_note(r);
+    }
     buf_printf(&r->seen, "note %" PRIu32 " ", key);
     buf_put(&r->seen, value);
     buf_put_text(&r->seen, "\n");

@@ -30,6 +30,7 @@ struct rig {
     uint64_t seen_commit[RIG_GROUPS];
     bool commit_too_early; /* a commit index was given before its entry */
     struct buf why;
+    void (*on_note)(struct rig *r); /* in: called in the middle of a replay; may be NULL */
 
     /* what the journal told */
     unsigned starts;

@@ -255,6 +255,36 @@ START_TEST(zeroes_that_only_the_page_cache_saw_are_written_again)
 }
 END_TEST
 
+static void lose_the_note(struct rig *r)
+{
+    struct slice file = memdisk_get(r->disk, rig_segment(1));
+    const uint8_t *at = memmem(file.data, file.len, "cached", 6);
+    ck_assert_ptr_nonnull(at);
+    memdisk_zero(r->disk, rig_segment(1), (size_t)(at - file.data), (size_t)(at - file.data) + 6);
+    r->on_note = NULL;
+}
+
+/* After a failed sync Linux takes the page for clean, and may drop it at any time. */
+START_TEST(a_batch_that_leaves_the_page_cache_after_it_was_read_is_written_as_it_was_read)
+{
+    struct rig r;
+    rig_init(&r, SMALL);
+    rig_must_open(&r);
+    rig_note(&r, 1, "cached");
+    rig_write(&r);
+    rig_kill(&r, 1);
+    r.on_note = lose_the_note;
+    rig_must_open(&r);
+    ck_assert(r.on_note == NULL);
+    rig_vote(&r, 0, 1, 1);
+    rig_write(&r);
+    rig_crash(&r, 2);
+    ck_assert_msg(rig_open(&r) == DKV_OK, "%s", (const char *)r.why.data);
+    ck_assert(rig_is_sound(&r));
+    rig_fini(&r);
+}
+END_TEST
+
 /* A batch whose first sector differs by vote, and whose others are the same each time. */
 static void put_nearly_the_same(struct rig *r, uint64_t vote)
 {
@@ -337,6 +367,7 @@ Suite *crash_suite(void)
     tcase_add_test(t, a_torn_tail_is_cut_and_never_returns);
     tcase_add_test(t, what_was_read_after_a_kill_is_durable_once_started);
     tcase_add_test(t, zeroes_that_only_the_page_cache_saw_are_written_again);
+    tcase_add_test(t, a_batch_that_leaves_the_page_cache_after_it_was_read_is_written_as_it_was_read);
     tcase_add_test(t, a_cut_batch_is_not_completed_by_one_that_resembles_it);
     tcase_add_test(t, a_first_start_cut_short_is_made_up_for);
     tcase_add_test(t, a_first_segment_of_any_length_without_content_is_made_again);
