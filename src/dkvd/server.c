@@ -20,10 +20,8 @@
 #include "shard/node.h"
 #include "store/events.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define EXIT_ERROR  1
@@ -394,9 +392,10 @@ static void server_on_peer(void *ctx, struct stream *stream)
 static int server_lock(struct server *s)
 {
     struct buf path = {0};
-    if (mkdir(s->options->settings.data_dir, 0700) != 0 && errno != EEXIST) {
-        log_error("event=start_failed reason=\"cannot make the data directory %s: %s\"",
-                  s->options->settings.data_dir, strerror(errno));
+    struct buf why = {0};
+    if (net_make_directory(s->options->settings.data_dir, &why) != DKV_OK) {
+        log_error("event=start_failed reason=\"%s\"", buf_text(&why));
+        buf_fini(&why);
         return EXIT_ERROR;
     }
     buf_printf(&path, "%s/LOCK", s->options->settings.data_dir);

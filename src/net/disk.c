@@ -513,6 +513,16 @@ static int disk_open_dir(const char *path, struct buf *why)
     return dir;
 }
 
+dkv_err net_make_directory(const char *path, struct buf *why)
+{
+    int dir = disk_open_dir(path, why);
+    if (dir < 0) {
+        return DKV_IO;
+    }
+    close(dir);
+    return DKV_OK;
+}
+
 dkv_err net_disk_open(struct net *n, const char *path, struct disk **out, struct buf *why)
 {
     struct net_disk *d = mem_zalloc(1, sizeof *d);
