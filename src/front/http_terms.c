@@ -239,6 +239,10 @@ bool http_terms_write(struct http_call *c)
             return http_refuse(c, "\"header\",\"Idempotency-Key\"", "Input should not be empty",
                                "value_error");
         }
+        if (!once_counts(router_node(c->http->config.router))) {
+            http_answer_detail(c, 501, "Idempotency-Key needs all nodes to run a version of feature level 3");
+            return false;
+        }
         http_identify(c, key);
     }
     return true;

@@ -102,6 +102,9 @@ bool once_stamp(struct router_call *call)
     if (!q->forwarded && q->until == 0 && !call->nameless && counts) {
         once_lend(call);
     }
+    if (!counts && call->own.number != 0 && !call->in_doubt) {
+        once_take_back(call);
+    }
     if (!once_repeats(call)) {
         return true;
     }

@@ -280,6 +280,22 @@ START_TEST(a_request_that_comes_again_is_answered_as_the_first_at_any_node)
 }
 END_TEST
 
+START_TEST(where_a_request_could_be_done_twice_its_key_is_refused)
+{
+    teardown();
+    w = world_new(7, 3, 3, 1);
+    world_set_level(w, MAP_LEVEL_LEAST);
+    for (uint32_t node = 1; node <= 3; node++) {
+        w->hosts[node].level = MAP_LEVEL_LEAST;
+        world_start(w, node);
+        doors[node] = web_open(w, node);
+    }
+    pass_ms(w, 3000);
+    check(1, "PUT /v1/kv/k\n" HOST "Idempotency-Key: 1a\n\nv", "501 *feature level 3*");
+    check(1, "PUT /v1/kv/k\n" HOST "\nv", "200 *\"version\":1*");
+}
+END_TEST
+
 START_TEST(a_request_that_waited_for_longer_than_it_may_take_is_not_done)
 {
     static const char incr[] = "POST /v1/incr/n\n" HOST "Idempotency-Key: 1a\n\n";
@@ -493,6 +509,7 @@ Suite *http_suite(void)
     tcase_add_test(t, an_etag_is_a_condition_that_survives_a_new_key_of_the_same_version);
     tcase_add_test(t, a_link_from_elsewhere_leads_to_no_data);
     tcase_add_test(t, a_request_that_comes_again_is_answered_as_the_first_at_any_node);
+    tcase_add_test(t, where_a_request_could_be_done_twice_its_key_is_refused);
     tcase_add_test(t, a_request_that_waited_for_longer_than_it_may_take_is_not_done);
     tcase_add_loop_test(t, what_makes_no_sense_is_refused_by_name, 0, sizeof queries / sizeof queries[0]);
     tcase_add_test(t, a_scan_goes_on_from_its_cursor);

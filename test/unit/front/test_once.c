@@ -188,6 +188,29 @@ START_TEST(below_feature_level_3_no_identity_counts_and_hello_says_so)
 }
 END_TEST
 
+START_TEST(a_write_that_waits_while_the_guessed_level_falls_goes_on_without_the_nodes_identity)
+{
+    struct world *w = world_new(3, 4, 3, 1);
+    struct asked a = {.call = {.request = put("key", "v"), .cb = asked_done}};
+    a.call.request.timeout_ms = 10000;
+    for (uint32_t node = 1; node <= 3; node++) {
+        w->hosts[node].level = MAP_LEVEL_LEAST;
+        world_start(w, node);
+    }
+    pass_ms(w, 5000);
+    world_start(w, 4);
+    router_submit(w->hosts[4].router, &a.call);
+    router_turn(w->hosts[4].router);
+    ck_assert_uint_ne(a.call.request.until, 0);
+    pass_ms(w, 11000);
+    ck_assert(a.done);
+    ck_assert_uint_eq(a.call.request.until, 0);
+    /* It is sent. Without an identity it is lost if the node, which has just begun to vote, greets anew. */
+    ck_assert_msg(a.reply.err == DKV_OK || a.reply.err == DKV_UNKNOWN, "%s", a.detail);
+    world_free(w);
+}
+END_TEST
+
 /* A node whose map is at the new level asks a leader whose map is not yet: rather not than perhaps twice. */
 START_TEST(a_leader_below_the_level_takes_no_identified_write)
 {
@@ -472,6 +495,7 @@ Suite *once_suite(void)
     tcase_add_test(t, no_log_time_is_told_that_a_change_of_leader_would_take_back_by_much);
     tcase_add_test(t, a_copy_whose_answer_was_lost_with_the_link_is_repeated_by_the_node);
     tcase_add_test(t, below_feature_level_3_no_identity_counts_and_hello_says_so);
+    tcase_add_test(t, a_write_that_waits_while_the_guessed_level_falls_goes_on_without_the_nodes_identity);
     tcase_add_test(t, a_leader_below_the_level_takes_no_identified_write);
     tcase_add_test(t, an_answer_that_found_no_way_back_is_asked_for_again_at_once);
     tcase_add_test(t, what_a_frozen_leader_was_asked_is_done_by_the_next_one);
