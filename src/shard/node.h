@@ -212,7 +212,7 @@ const char *disk_health_name(enum disk_health health);            /* "well", "fu
 bool disk_health_named(struct slice name, enum disk_health *out); /* false: none is called so */
 enum disk_health node_disk_health(const struct node *n);
 void node_explain_disk(const struct node *n, struct buf *out);
-void node_explain_snapshots(const struct node *n, struct buf *out); /* nothing, unless they keep failing */
+void node_explain_snapshots(const struct node *n, struct buf *out); /* as snapshots_explain() */
 
 /* A leader here is to refuse clients' writes: for node_explain_disk(), and nobody could take it over. Those
  * that add nothing, such as deletes, are the way out of a full disk: until they have used up half of the

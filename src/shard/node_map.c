@@ -8,9 +8,9 @@
  *                                 because a request told it of an epoch it does not know (node_refresh_map)
  *
  * What can go wrong: (1) something stands against it: refused with the reason; another change came first:
- * DKV_CONDITION; (2, 4) the map asks for more than this program knows: the process ends; it does not follow:
- * logged, ignored; (3) this node itself was given up: the process ends; a node that was not told (its link
- * was down) is told when the link comes up, by the epoch its greeting names.
+ * DKV_CONDITION; (2, 4) the log or a frame has a map that asks for more than this program knows: the process
+ * ends; it does not follow: ignored; (3) this node itself was given up: the process ends; a node that was not
+ * told (its link was down) is told when the link comes up, by the epoch its greeting names.
  *
  * Invariant: a frame MAP holds a map of group 0's log, never the first one as a node has guessed it. */
 #include "shard/node_internal.h"

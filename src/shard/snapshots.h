@@ -60,7 +60,7 @@ dkv_err snapshots_read(struct snapshots *s, struct snapshot_read *op, uint64_t n
 void snapshots_ask(struct snapshots *s, uint32_t group);
 void snapshots_ask_all(struct snapshots *s);
 
-/* Nothing, unless those of a group fail, or cannot be read, again and again. */
+/* Nothing, unless those of a group find no room, or fail or cannot be read again and again. */
 void snapshots_explain(const struct snapshots *s, struct buf *out);
 
 /* After each turn of a replica: what nobody needs of its log leaves the memory; if a follower does need some

@@ -625,7 +625,7 @@ START_TEST(a_leader_that_can_read_no_snapshot_says_so_and_hands_over)
 }
 END_TEST
 
-START_TEST(one_bad_file_moves_no_leader_however_long_the_next_one_takes)
+START_TEST(one_bad_file_moves_no_leader_while_it_waits_for_the_next_unless_snapshots_fail)
 {
     char name[SNAPFILE_NAME_BYTES];
     uint32_t away = behind(19);
@@ -634,12 +634,13 @@ START_TEST(one_bad_file_moves_no_leader_however_long_the_next_one_takes)
     log_set_level(LOG_ERROR);
     ck_assert_uint_eq(files_at(from, name), 1);
     memdisk_drop(world->hosts[from].files, name);
+    s->retry_ms = _i == 1 ? SNAPSHOT_RETRY_MS : 0; /* those of another shard do */
     s->retry_at_ms = s->look_ms = world->now_ms + UINT64_C(4) * SNAPSHOT_SUSPECT_MS;
     restart(away);
     pass(UINT64_C(4) * SNAPSHOT_SUSPECT_MS - 100);
-    ck_assert_uint_eq(snapshots_unread(s, SHARD), 1);
+    ck_assert_uint_eq(snapshots_unread(s, SHARD), _i == 1 ? SNAPSHOT_FAILURES_ILL : 1);
     await_content(away, MANY);
-    ck_assert_uint_eq(leader(), from);
+    ck_assert_int_eq(leader() != from, _i);
     world_free(world);
 }
 END_TEST
@@ -777,7 +778,8 @@ Suite *snapshots_suite(void)
     tcase_add_test(t, a_receiver_whose_disk_fails_tries_again);
     tcase_add_test(t, what_does_not_fit_is_not_fetched_until_it_does);
     tcase_add_loop_test(t, a_damaged_file_is_refused_and_a_new_one_is_taken, 0, 9);
-    tcase_add_test(t, one_bad_file_moves_no_leader_however_long_the_next_one_takes);
+    tcase_add_loop_test(t, one_bad_file_moves_no_leader_while_it_waits_for_the_next_unless_snapshots_fail, 0,
+                        2);
     tcase_add_test(t, a_file_that_is_replaced_meanwhile_is_fetched_to_its_end);
     tcase_add_test(t, a_leader_that_can_read_no_snapshot_says_so_and_hands_over);
     tcase_add_loop_test(t, a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own, 0, 4);
