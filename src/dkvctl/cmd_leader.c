@@ -22,7 +22,7 @@ static struct json *leader_json(const struct shard_view *v)
     json_set(shard, "id", json_new_number(v->id));
     json_set(shard, "leader", v->leader.len > 0 ? json_new_bytes(v->leader) : json_new_null());
     json_set(shard, "meant", json_new_bytes(leader_meant(v)));
-    json_set(shard, "term", json_new_number(v->term));
+    json_set(shard, "term", v->known ? json_new_number(v->term) : json_new_null());
     return shard;
 }
 
@@ -51,7 +51,7 @@ static void leader_print(const struct ctl *ctl, const struct status_view *s)
             table_printf(&t, "%" PRIu64, v.id);
             table_put(&t, slice_or(v.leader, "-"));
             table_put(&t, leader_meant(&v));
-            table_printf(&t, "%" PRIu64, v.term);
+            table_put_figure(&t, v.term, v.known);
         }
     }
     table_print(ctl, &t);

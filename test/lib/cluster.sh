@@ -321,7 +321,7 @@ json_field() { sed -nE 's/.*"'"$1"'":("([^"]*)"|([^,}]*)).*/\2\3/p' | head -n 1;
 # "SHARD LEADER COMMIT" per line; LEADER is - when there is none.
 shard_table() {
     ctl -t 2s status -o json | sed 's/{"id":/\n&/g' |
-        sed -nE 's/^\{"id":([0-9]+),"leader":("([^"]*)"|null)?.*"commit":([0-9]+).*/\1 \3 \4/p' |
+        sed -nE 's/^\{"id":([0-9]+),"leader":("([^"]*)"|null)?.*"commit":([0-9]+|null).*/\1 \3 \4/p' |
         awk 'NF == 3 { print } NF == 2 { print $1, "-", $2 }'
 }
 
