@@ -20,8 +20,10 @@
 #include "shard/node.h"
 #include "store/events.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define EXIT_ERROR  1
@@ -392,10 +394,9 @@ static void server_on_peer(void *ctx, struct stream *stream)
 static int server_lock(struct server *s)
 {
     struct buf path = {0};
-    struct buf why = {0};
-    if (net_make_directory(s->options->settings.data_dir, &why) != DKV_OK) {
-        log_error("event=start_failed reason=\"%s\"", buf_text(&why));
-        buf_fini(&why);
+    if (mkdir(s->options->settings.data_dir, 0700) != 0 && errno != EEXIST) {
+        log_error("event=start_failed reason=\"cannot make the data directory %s: %s\"",
+                  s->options->settings.data_dir, strerror(errno));
         return EXIT_ERROR;
     }
     buf_printf(&path, "%s/LOCK", s->options->settings.data_dir);
@@ -422,7 +423,10 @@ static int server_open_disk(struct server *s, const char *directory, struct disk
     struct buf path = {0};
     struct buf why = {0};
     buf_printf(&path, "%s/%s", s->options->settings.data_dir, directory);
-    dkv_err err = net_disk_open(s->net, buf_text(&path), out, &why);
+    dkv_err err = net_sync_directory(s->options->settings.data_dir, &why);
+    if (err == DKV_OK) {
+        err = net_disk_open(s->net, buf_text(&path), out, &why);
+    }
     if (err != DKV_OK) {
         log_error("event=start_failed reason=\"%s\"", buf_text(&why));
     }

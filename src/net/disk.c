@@ -488,8 +488,7 @@ static bool disk_sync_names(int dir)
  * failed. */
 static int disk_open_dir(const char *path, struct buf *why)
 {
-    bool made = mkdir(path, 0700) == 0;
-    if (!made && errno != EEXIST) {
+    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
         buf_printf(why, "cannot make the directory %s: %s", path, strerror(errno));
         return -1;
     }
@@ -498,8 +497,10 @@ static int disk_open_dir(const char *path, struct buf *why)
         buf_printf(why, "cannot open the directory %s: %s", path, strerror(errno));
         return -1;
     }
-    int parent = made ? openat(dir, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    bool durable = disk_sync_names(dir) && (!made || (parent >= 0 && fsync(parent) == 0));
+    /* Whoever made it may have ended before this. The parent may be closed to us, or know no syncs. */
+    int parent = openat(dir, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool durable = parent < 0 ? errno == EACCES : disk_sync_names(parent) || errno == EINVAL;
+    durable = durable && disk_sync_names(dir);
     if (!durable) {
         buf_printf(why, "cannot make the names of %s durable: %s", path, strerror(errno));
     }
@@ -513,7 +514,7 @@ static int disk_open_dir(const char *path, struct buf *why)
     return dir;
 }
 
-dkv_err net_make_directory(const char *path, struct buf *why)
+dkv_err net_sync_directory(const char *path, struct buf *why)
 {
     int dir = disk_open_dir(path, why);
     if (dir < 0) {

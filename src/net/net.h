@@ -90,9 +90,8 @@ typedef void (*net_dial_cb)(void *ctx, struct stream *s, bool refused);
 dkv_err net_dial(struct net *n, const struct address *to, uint64_t timeout_ms, net_dial_cb cb,
                  void *ctx) MUST_CHECK;
 
-/* Make a directory with mode 0700 if it is missing, so that a power cut leaves it. DKV_IO: why says what
- * failed. */
-dkv_err net_make_directory(const char *path, struct buf *why) MUST_CHECK;
+/* Make the name of a directory durable, and those in it. DKV_IO: why says what failed. */
+dkv_err net_sync_directory(const char *path, struct buf *why) MUST_CHECK;
 
 /* The file seam on a directory, made with mode 0700 if missing. Writes are pwrite + fdatasync on the thread
  * pool. DKV_IO: why says what failed. */

@@ -150,7 +150,7 @@ void node_balance_leaders(struct node *n);
 /* As leader of a shard, hand over to that node's replica; to 0: to the most caught-up one of those that are
  * up. What is taken from the node meant to lead stays away until that one starts anew. DKV_OK: it is on its
  * way, and given up after an election timeout. DKV_NOT_LEADER; DKV_NOT_FOUND: no voter on that node;
- * DKV_UNAVAILABLE: it is down, silent or far behind, or all others are down; DKV_NO_SPACE: its disk is full. */
+ * DKV_UNAVAILABLE: it is down, silent or far behind, or no other is up; DKV_NO_SPACE: its disk is full. */
 dkv_err node_transfer(struct node *n, uint32_t shard, uint32_t to) MUST_CHECK;
 
 /* As leader of the meta group: propose a map in which that node begins anew. cb fires once, inside this call

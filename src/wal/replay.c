@@ -408,8 +408,9 @@ static bool replay_is_renamed(const struct replay *r, const struct segment_heade
            segment_owner_eq(&h->owner, &r->end->last.owner);
 }
 
-/* Gather what is to be written again: the last batch or the header, and zeroes where the next batch goes. It is taken from
- * the image, which was checked: after a failed sync a second read may give other bytes than the first. */
+/* Gather what is to be written again: the last batch or the header, and zeroes where the next batch
+ * goes. It is taken from the image, which was checked: after a failed sync a second read may give other
+ * bytes than the first. */
 static dkv_err replay_gather_mend(struct replay *r)
 {
     static const uint8_t zeroes[BATCH_HEAD_BYTES];

@@ -36,8 +36,10 @@ exec {commands}>&-
 say "a session whose node died while it was idle: the next write was not sent, which is said"
 
 command -v strace >/dev/null || { echo "  NOT SHOWN: needs strace" && exit 77; }
-say "the name of a new data directory is synced: a node that cannot does not start"
+say "the name of the data directory is synced: a node that cannot does not start"
 mkdir "$DIR/parent"
-expect 1 timeout 20 strace -o /dev/null -P "$DIR/parent" -e inject=fsync:error=EIO \
-    "$BIN/dkvd" --name n1 --data-dir "$DIR/parent/new" --http "$(http_of n1)" --client "$(client_of n1)" --peer "$(peer_of n1)"
-[[ $ERR == *"cannot make the names of $DIR/parent/new durable"* ]] || fail "it says: $ERR"
+for _ in new "left by the first start"; do
+    expect 4 timeout 20 strace -o /dev/null -P "$DIR/parent" -e inject=fsync:error=EIO "$BIN/dkvd" --name n1 \
+        --data-dir "$DIR/parent/new" --http "$(http_of n1)" --client "$(client_of n1)" --peer "$(peer_of n1)"
+    [[ $ERR == *"cannot make the names of $DIR/parent/new durable"* ]] || fail "it says: $ERR"
+done
