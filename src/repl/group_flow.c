@@ -46,6 +46,14 @@ static bool flow_denies(const struct message *m, uint64_t match)
     return rejected == match || (rejected < match && m->append_result.last_index != 0);
 }
 
+/* Does that acceptance leave open what was missing? A notice of a commit is accepted whatever is. */
+static bool flow_is_no_news(const struct group *g, const struct peer *p, const struct message *m)
+{
+    uint64_t match;
+    uint64_t has = m->append_result.last_index;
+    return has < p->sent && core_match(g->core, p->id, &match) && has <= match;
+}
+
 void group_note_heard(struct group *g, const struct message *m)
 {
     struct peer *peer = group_peer(g, m->from);
@@ -55,9 +63,10 @@ void group_note_heard(struct group *g, const struct message *m)
     if (m->kind != MESSAGE_APPEND_RESULT) {
         return;
     }
-    peer->rejected = m->append_result.rejected != 0;
+    bool rejects = m->append_result.rejected != 0;
+    peer->rejected = rejects || (peer->rejected && flow_is_no_news(g, peer, m));
     bool denied =
-        peer->rejected && m->term == g->term && core_match(g->core, m->from, &match) && flow_denies(m, match);
+        rejects && m->term == g->term && core_match(g->core, m->from, &match) && flow_denies(m, match);
     peer->denials = denied ? peer->denials + 1 : 0;
     peer->denies_ms = peer->denials > 1 ? peer->denies_ms : g->now;
     peer->forgot =

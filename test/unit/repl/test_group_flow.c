@@ -311,6 +311,24 @@ START_TEST(a_peer_that_takes_no_entries_is_not_flooded_with_them)
 }
 END_TEST
 
+/* Between two writes it is told of the commit, which it accepts whatever it lacks. */
+START_TEST(a_peer_that_missed_entries_catches_up_while_a_light_load_goes_on)
+{
+    uint64_t leader;
+    uint64_t slow;
+    uint64_t match = 0;
+    struct cluster *c = flow_cluster(&leader, &slow);
+    bool *fault = _i % 2 == 0 ? &c->nodes[slow].crowded : &c->nodes[slow].cut;
+    *fault = true;
+    flow_work(c, leader, 1, _i < 2 ? 50 : 1000);
+    *fault = false;
+    flow_work(c, leader, 1, 1000);
+    ck_assert(group_match(c->nodes[leader].group, slow, &match));
+    ck_assert_uint_ge(match + 1, flow_status(c, leader).last);
+    cluster_free(c);
+}
+END_TEST
+
 Suite *group_flow_suite(void)
 {
     Suite *s = suite_create("group_flow");
@@ -324,6 +342,7 @@ Suite *group_flow_suite(void)
     tcase_add_test(t, a_silent_peer_whose_next_entry_is_just_forgotten_is_offered_a_snapshot);
     tcase_add_test(t, what_a_broken_connection_lost_is_sent_again);
     tcase_add_test(t, what_is_lost_without_a_word_is_found_missing_and_sent_again);
+    tcase_add_loop_test(t, a_peer_that_missed_entries_catches_up_while_a_light_load_goes_on, 0, 4);
     tcase_add_test(t, a_held_peer_says_so_when_what_it_was_sent_is_missing);
     tcase_add_test(t, a_leader_knows_a_follower_that_lost_what_it_had_acknowledged);
     tcase_add_test(t, a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothing);
