@@ -351,6 +351,24 @@ static void recover_warn_of_doubts(const struct recover *r)
     }
 }
 
+/* Else nobody could tell why a voter that is here is not counted. */
+static void recover_warn_of_journals(const struct recover *r)
+{
+    for (size_t i = 0; i < r->plan.n; i++) {
+        uint32_t shards = 0;
+        for (uint32_t shard = 0; shard < r->plan.map->shard_count; shard++) {
+            shards += recover_log(r, shard, i).overtaken;
+        }
+        if (shards > 0) {
+            out_note(r->ctl,
+                     "%s: snapshots of %" PRIu32
+                     " shards are newer than its journal, which may be an older copy: "
+                     "for those it does not count as here",
+                     recover_name(r, i), shards);
+        }
+    }
+}
+
 /* Has any directory a log whose snapshot cannot be read? */
 static bool recover_lacks_snapshots(const struct recover *r)
 {
@@ -376,6 +394,7 @@ static int recover_conclude(const struct recover *r)
                  "shard 0, the cluster map: its voters here are no majority; the newest map here counts");
     }
     recover_warn_of_doubts(r);
+    recover_warn_of_journals(r);
     if (unknown > 0) {
         out_error("recover: %" PRIu32 " of %" PRIu32
                   " shards may lose acknowledged writes: those that only missing "

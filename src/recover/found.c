@@ -3,7 +3,7 @@
  * The journal is read once. Of entries only their terms are kept, as runs of the same term, and the
  * configurations among them, so memory is for terms and changes of members, not for entries. Then each
  * snapshot's file that a mark names is read from begin to end, its checksums looked at, its records dropped.
- */
+ * So is one that goes beyond the journal's log, whose place it takes. */
 #include "recover/found.h"
 
 #include "base/mem.h"
@@ -238,7 +238,7 @@ static dkv_err found_on_bytes(void *ctx, struct slice bytes)
     return snapshot_read(file->reader, bytes);
 }
 
-/* Is the file that the mark names whole, and what is the configuration in it? */
+/* Is that file whole, and what is the configuration in it? */
 static dkv_err found_read_snapshot(struct disk *files, const struct snapshot_head *wanted,
                                    struct members *out)
 {
@@ -268,6 +268,16 @@ static void found_settle_members(struct found_log *log, const struct members *of
     log->members = change.index > log->mark.index ? change.members : *of_snapshot;
 }
 
+/* What is wrong with a file is no error, unless it may be whole. */
+static dkv_err found_unread(uint32_t group, dkv_err err, struct buf *why)
+{
+    if (err != DKV_IO && err != DKV_NO_MEMORY) {
+        return DKV_OK;
+    }
+    buf_printf(why, "the snapshot of shard %" PRIu32 " cannot be read: %s", group, err_text(err));
+    return err;
+}
+
 /* Entries follow their snapshot, whose file is looked at. */
 static dkv_err found_settle(struct found *f, uint32_t group, struct disk *files, struct buf *why)
 {
@@ -288,11 +298,52 @@ static dkv_err found_settle(struct found *f, uint32_t group, struct disk *files,
         log->usable = found_read_snapshot(files, &wanted, &of_snapshot);
     }
     found_settle_members(log, &of_snapshot);
-    if (log->usable == DKV_IO || log->usable == DKV_NO_MEMORY) {
-        buf_printf(why, "the snapshot of shard %" PRIu32 " cannot be read: %s", group, err_text(log->usable));
-        return log->usable;
+    return found_unread(group, log->usable, why);
+}
+
+/* A file beyond the log: the journal is an older copy, or the node ended before it marked one that it had
+ * fetched. All that a snapshot stands for is committed, even if its file is damaged. */
+static dkv_err found_overtake(struct found *f, const struct snapfile_id *id, struct disk *files,
+                              struct buf *why)
+{
+    struct found_log *log = &f->logs[id->group];
+    struct snapshot_head wanted = {
+        .cluster = f->cluster, .group = id->group, .index = id->index, .term = id->term};
+    struct members members = {0};
+    dkv_err err = found_read_snapshot(files, &wanted, &members);
+    log->overtaken = true;
+    log->commit = id->index > log->commit ? id->index : log->commit;
+    if (err == DKV_OK) {
+        log->mark = (struct journal_mark){.index = id->index, .term = id->term, .anew = true};
+        log->last = id->index;
+        log->term = id->term;
+        log->snapshot = id->index;
+        log->members = members;
+        log->usable = DKV_OK;
     }
-    return DKV_OK;
+    return found_unread(id->group, err, why);
+}
+
+/* Not by snapfile_list(), which removes leftovers. */
+static dkv_err found_read_unmarked(struct found *f, struct disk *files, struct buf *why)
+{
+    struct buf names = {0};
+    dkv_err err = files->ops->list(files, &names);
+    err = err == DKV_OK && !buf_ok(&names) ? DKV_NO_MEMORY : err;
+    if (err != DKV_OK) {
+        buf_printf(why, "its snapshots cannot be listed: %s", err_text(err));
+    }
+    for (size_t at = 0; err == DKV_OK && at < names.len;) {
+        const char *name = (const char *)names.data + at;
+        struct snapfile_id id;
+        if (snapfile_parse_name(name, &id) && id.group < f->map->shard_count &&
+            id.index > f->logs[id.group].last) {
+            err = found_overtake(f, &id, files, why);
+        }
+        at += strlen(name) + 1;
+    }
+    buf_fini(&names);
+    return err;
 }
 
 /* ---- the directory ------------------------------------------------------------------------------------ */
@@ -386,7 +437,7 @@ dkv_err found_read(const struct found_source *from, struct found *out, struct bu
     for (uint32_t i = 0; err == DKV_OK && i < out->map->shard_count; i++) {
         err = found_settle(out, i, from->files, why);
     }
-    return err;
+    return err == DKV_OK ? found_read_unmarked(out, from->files, why) : err;
 }
 
 void found_fini(struct found *f)

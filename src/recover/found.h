@@ -25,8 +25,9 @@ struct found_log {
                      * wrong */
     dkv_err usable; /* DKV_OK, or what is wrong with the snapshot's file: DKV_NOT_FOUND, DKV_CORRUPT,
                      * DKV_UNSUPPORTED */
+    bool overtaken; /* a snapshot's file is beyond the journal, which may be an older copy */
     struct members members;   /* the latest configuration in the log; none: it is not known */
-    struct journal_mark mark; /* private */
+    struct journal_mark mark; /* index and term of the snapshot */
     uint64_t first;           /* private: index of the first entry in the journal; 0: none */
     struct buf runs;          /* private: struct found_run */
     struct buf changes;       /* private: struct found_change */

@@ -98,7 +98,7 @@ static dkv_err rebuild_read(struct rebuild_logs *logs, struct disk *journal, str
 
 /* ---- the state of one shard --------------------------------------------------------------------------- */
 
-static dkv_err rebuild_begin(const struct rebuild *r, uint32_t shard, const struct saved *s,
+static dkv_err rebuild_begin(const struct rebuild *r, uint32_t shard, const struct journal_mark *mark,
                              struct image *out)
 {
     struct snapshot_loaded loaded;
@@ -107,9 +107,9 @@ static dkv_err rebuild_begin(const struct rebuild *r, uint32_t shard, const stru
         .disk = r->sources[chosen->from].files,
         .ring = r->ring,
         .cluster = r->plan->map->cluster,
-        .id = {.group = shard, .index = s->mark.index, .term = s->mark.term},
+        .id = {.group = shard, .index = mark->index, .term = mark->term},
     };
-    if (s->mark.index == 0) {
+    if (mark->index == 0) {
         return image_new(out, shard, r->ring, r->map) ? DKV_OK : DKV_NO_MEMORY;
     }
     dkv_err err = snapshot_load(&from, &loaded);
@@ -140,10 +140,10 @@ static dkv_err rebuild_state(const struct rebuild *r, uint32_t shard, const stru
     const struct found_log *log = rebuild_log(r->plan, shard);
     dkv_err err = saved_check(s);
     if (err == DKV_OK) {
-        err = rebuild_begin(r, shard, s, out);
+        err = rebuild_begin(r, shard, &log->mark, out);
     }
     for (size_t i = 0; err == DKV_OK && i < s->n; i++) {
-        if (s->first + i > s->mark.index) {
+        if (s->first + i > log->mark.index) {
             err = rebuild_apply(out->state, s->first + i, &s->entries[i]);
         }
     }

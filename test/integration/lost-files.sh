@@ -27,7 +27,7 @@ refused() {
 }
 
 say "an older journal beside newer snapshots is refused"
-mv "$DIR/older" "$DIR/n1/journal"
+cp -r "$DIR/older" "$DIR/n1/journal"
 refused
 
 say "so are snapshots with neither journal nor map"
@@ -46,3 +46,13 @@ rm "$DIR"/n1/journal/*
 ! quiet ctl -t 2s put city Munich || fail "it was acknowledged"
 node_wait n1 20
 [[ $EXIT_CODE == 4 ]] || fail "exit code $EXIT_CODE: $(tail -n 2 "$DIR/n1.log")"
+
+say "recover does not take an older journal's word that nothing is lost, and goes on from the snapshot"
+cp "$DIR"/older/* "$DIR/n1/journal"
+expect 9 ctl recover --plan "$DIR/n1"
+[[ $ERR == *'newer than its journal'* ]] || fail "it says: $ERR"
+expect 0 ctl recover --apply --yes "$DIR/n1"
+read -r -a flags < <(grep -- --initial-cluster <<<"$OUT")
+node_start n1 --data-dir "$DIR/n1.recovered" "${flags[@]}"
+cluster_wait_ready
+expect_out Augsburg ctl get city

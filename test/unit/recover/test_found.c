@@ -308,6 +308,25 @@ START_TEST(a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read
 }
 END_TEST
 
+START_TEST(a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_whole)
+{
+    char name[SNAPFILE_NAME_BYTES];
+    put(1, 1, 3, 1);
+    put(2, 1, 3, 1);
+    put_snapshot(1, 9, 2, &one);
+    put_snapshot(1, 7, 2, &one);
+    put_snapshot(2, 3, 1, &one); /* it was about to be marked */
+    ck_assert_int_eq(read_it(), DKV_OK);
+    expect_log(1, 2, 9, 9);
+    expect_log(2, 1, 3, 0);
+    ck_assert(found.logs[1].overtaken && !found.logs[2].overtaken);
+    snapfile_name(&(struct snapfile_id){.group = 1, .index = 9, .term = 2}, name);
+    memdisk_flip(files, name, 300);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    expect_log(1, 2, 7, 9);
+}
+END_TEST
+
 START_TEST(a_log_that_does_not_follow_its_snapshot_is_refused)
 {
     put_snapshot(1, 5, 2, &one);
@@ -417,6 +436,7 @@ Suite *found_suite(void)
     tcase_add_test(c, the_configuration_is_the_latest_in_log_or_snapshot);
     tcase_add_test(c, a_change_behind_the_snapshot_is_later_than_its_own);
     tcase_add_test(c, a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read);
+    tcase_add_test(c, a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_whole);
     tcase_add_test(c, a_log_that_does_not_follow_its_snapshot_is_refused);
     tcase_add_test(c, a_group_that_the_map_does_not_know_is_refused);
     tcase_add_test(c, a_directory_without_a_map_or_a_journal_is_no_members);
