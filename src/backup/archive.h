@@ -81,8 +81,8 @@ struct archive_reader *archive_reader_new(const struct archive_info *known, arch
 void archive_reader_free(struct archive_reader *r); /* NULL is fine */
 
 /* Take the next bytes, in pieces of any size. DKV_CORRUPT: a bad checksum, an order, a length or a count that
- * cannot be, a manifest that tells of something else, anything behind it. DKV_UNSUPPORTED: of a newer
- * version. DKV_NO_MEMORY. */
+ * cannot be, a manifest that tells of something else, anything behind it; another archive than the known
+ * one. DKV_UNSUPPORTED: of a newer version. DKV_NO_MEMORY. */
 dkv_err archive_read(struct archive_reader *r, struct slice bytes) MUST_CHECK;
 
 /* The manifest came and fits: nothing is missing. */

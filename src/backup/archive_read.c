@@ -62,6 +62,9 @@ static dkv_err archive_read_head(struct archive_reader *r, struct slice raw)
     if (!reader_done(&in) || shards == 0 || shards > SHARDS_MAX) {
         return DKV_CORRUPT;
     }
+    if (r->known != NULL && (r->known->cluster != r->info.cluster || r->known->time_ms != r->info.time_ms)) {
+        return DKV_CORRUPT; /* the file was overwritten since */
+    }
     r->info.shards = mem_zalloc(shards, sizeof *r->info.shards);
     r->info.shard_count = r->info.shards == NULL ? 0 : shards;
     return r->info.shards == NULL ? DKV_NO_MEMORY : DKV_OK;

@@ -10,6 +10,7 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -54,7 +55,7 @@ static int outfile_make(struct outfile *f, mode_t mode)
     if (fd >= 0) {
         close(fd);
     }
-    fd = open(f->fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
+    fd = open(f->fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     f->named = fd >= 0;
     return fd;
 }
@@ -109,7 +110,11 @@ int outfile_open(struct outfile *f)
     }
     bool there = outfile_look(f, &st);
     bool in_place = there && !S_ISREG(st.st_mode);
-    int len = snprintf(f->fresh, sizeof f->fresh, "%s.%ld.part", f->target, (long)getpid());
+    unsigned tag = 0; /* not the pid, which is 1 in every container */
+    if (getrandom(&tag, sizeof tag, 0) < 0) {
+        return outfile_refuse(f);
+    }
+    int len = snprintf(f->fresh, sizeof f->fresh, "%s.%08x.part", f->target, tag);
     if (len >= (int)sizeof f->fresh || in_place) {
         f->fresh[0] = '\0';
     }
@@ -117,7 +122,7 @@ int outfile_open(struct outfile *f)
         errno = ENAMETOOLONG;
         return outfile_refuse(f);
     }
-    int fd = in_place ? open(f->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, f->mode)
+    int fd = in_place ? open(f->path, O_WRONLY | O_TRUNC | O_CLOEXEC)
                       : outfile_make(f, there ? st.st_mode & 0777 : f->mode);
     return outfile_take(f, fd);
 }
@@ -148,11 +153,11 @@ int outfile_flush(struct outfile *f)
     return fflush(f->out) == 0 ? 0 : outfile_refuse(f);
 }
 
-/* The name takes effect with the folder's sync. */
+/* The name takes effect with the folder's sync, or, if that may not be read, with its file system's. */
 static bool outfile_sync_folder(const struct outfile *f)
 {
     int fd = outfile_folder(f, O_RDONLY | O_DIRECTORY, 0);
-    bool synced = fd >= 0 && fsync(fd) == 0;
+    bool synced = fd >= 0 ? fsync(fd) == 0 : syncfs(fileno(f->out)) == 0;
     int number = errno;
     if (fd >= 0) {
         close(fd);

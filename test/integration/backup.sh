@@ -95,6 +95,9 @@ expect_out file ls "$DIR/out"
 expect 0 ctl backup --rate 0 "$DIR/latest"
 expect_out out/file readlink "$DIR/latest"
 expect 0 ctl backup verify "$DIR/out/file"
+ln -s out/gone "$DIR/dangling"
+expect 1 ctl backup --rate 0 "$DIR/dangling"
+expect_out file ls "$DIR/out"
 
 say "another cluster: one node, three shards, and a smaller limit for values"
 cluster_kill_all

@@ -141,6 +141,18 @@ START_TEST(what_was_written_is_read_back_and_lost_parts_are_not)
 }
 END_TEST
 
+START_TEST(the_second_reading_takes_no_other_archive)
+{
+    struct buf archive = {0};
+    write_all(6, 2, 2, &archive);
+    struct archive_info known = {.cluster = CLUSTER + (_i == 0), .time_ms = TIME_MS + (_i == 1)};
+    struct archive_reader *second = archive_reader_new(&known, on_key, NULL);
+    ck_assert_int_eq(archive_read(second, buf_slice(&archive)), DKV_CORRUPT);
+    archive_reader_free(second);
+    buf_fini(&archive);
+}
+END_TEST
+
 START_TEST(an_empty_shard_is_one)
 {
     struct buf archive = {0};
@@ -424,6 +436,7 @@ Suite *archive_suite(void)
     TCase *t = tcase_create("archive");
     tcase_set_timeout(t, 60);
     tcase_add_test(t, what_was_written_is_read_back_and_lost_parts_are_not);
+    tcase_add_loop_test(t, the_second_reading_takes_no_other_archive, 0, 2);
     tcase_add_test(t, an_empty_shard_is_one);
     tcase_add_test(t, every_flipped_bit_and_every_truncation_is_noticed);
     tcase_add_test(t, blocks_that_are_missing_doubled_or_changed_about_are_noticed);
