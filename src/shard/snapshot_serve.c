@@ -34,7 +34,8 @@ static uint64_t serving_bit(const struct serving *v)
 /* Is a new file on its way in the place of that one, and does neither that nor another group's fail? */
 static bool serve_awaits_new(const struct snapshots *s, const struct snapshot_marked *m)
 {
-    return m->suspect && m->failures == 0 && s->retry_ms == 0 && (take_has(s, m->id.group) || s->asked[m->id.group] != 0);
+    return m->suspect && m->failures == 0 && s->retry_ms == 0 &&
+           (take_has(s, m->id.group) || s->asked[m->id.group] != 0);
 }
 
 /* False: one was a moment ago. unread: this node could not read it; else another says that it is damaged. */

@@ -139,6 +139,7 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
     const struct snapfile_id *id = &file->id;
     const struct node_tap *tap = s->node->config.tap;
     struct snapshot_marked *m = &s->marked[id->group];
+    s->retry_ms = 0;
     if (m->suspect && id->index == m->id.index) {
         *m = *file; /* it was written once more */
         return;
@@ -148,7 +149,6 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
         snapshots_bury_both(s, &(struct image){0}, &m->id);
     }
     *m = *file;
-    s->retry_ms = 0;
     bool reuses = s->reuses && node_disk_health(s->node) != DISK_FULL;
     journal_set_reserve(s->node->journal, reuses ? snapshots_hold(s) : 0);
     journal_release(s->node->journal, id->group, id->index);
