@@ -1,6 +1,5 @@
-/* faults.c - partitions, crashes, disks that refuse to write, disks that are lost, news of deaths, true and
- * false.
- */
+/* faults.c - partitions, crashes, disks that refuse to write, are full or are lost, news of deaths, true and
+ * false. */
 #include "groups/oracle.h"
 
 #include <inttypes.h>
@@ -18,6 +17,7 @@ void faults_init(struct faults *f, struct sim_world *w)
     f->crash_at_ms = world_soon(w, f->crash_mean_ms);
     f->news_at_ms = world_chance(w, 80) ? world_soon(w, 50) : UINT64_MAX;
     f->news_wrong = world_chance(w, 50) ? 0 : 20;
+    f->crowd_at_ms = world_chance(w, 50) ? world_soon(w, 1000) : UINT64_MAX;
     w->down_ms = world_chance(w, 80) ? 500 : 2500;
     w->slow = world_chance(w, 80) ? 3 : 30;
 }
@@ -85,6 +85,14 @@ static void faults_fail(struct faults *f, struct sim_world *w)
     }
 }
 
+static void faults_crowd(struct faults *f, struct sim_world *w)
+{
+    if (w->now >= f->crowd_at_ms) {
+        f->crowd_at_ms = world_soon(w, 1000);
+        faults_any(w)->crowded_ms = world_soon(w, 500);
+    }
+}
+
 /* Only if every group can still elect a leader without what was there. */
 static void faults_lose(struct faults *f, struct sim_world *w)
 {
@@ -121,6 +129,7 @@ void faults_turn(struct faults *f, struct sim_world *w)
     faults_partition(f, w);
     faults_crash(f, w);
     faults_fail(f, w);
+    faults_crowd(f, w);
     faults_lose(f, w);
     faults_news(f, w);
 }
@@ -130,6 +139,7 @@ uint64_t faults_deadline(const struct faults *f)
     uint64_t next = f->cut_at_ms < f->mend_at_ms ? f->cut_at_ms : f->mend_at_ms;
     next = f->crash_at_ms < next ? f->crash_at_ms : next;
     next = f->fail_at_ms < next ? f->fail_at_ms : next;
+    next = f->crowd_at_ms < next ? f->crowd_at_ms : next;
     next = f->news_at_ms < next ? f->news_at_ms : next;
     return f->lose_at_ms < next ? f->lose_at_ms : next;
 }
@@ -143,6 +153,7 @@ void faults_end(struct sim_world *w)
     for (uint64_t id = 1; id <= w->nodes_n; id++) {
         struct sim_node *n = &w->nodes[id];
         n->dies_in = 0;
+        n->crowded_ms = 0;
         memdisk_fail_write(n->disk, UINT32_MAX, DKV_IO); /* the latest word counts: never */
         if (n->state == NODE_DOWN) {
             n->back_at_ms = w->now;

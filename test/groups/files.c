@@ -137,6 +137,9 @@ static void files_look(struct sim_node *n, size_t group)
         return;
     }
     p->look_at_ms = world_soon(n->world, LOOK_MS);
+    if (n->world->mending && !group_lacks(p->group)) {
+        return; /* a snapshot would help a follower that is stuck in the log, and nobody would see that */
+    }
     bool full = journal_held(n->journal) > HELD_SEGMENTS_MAX * SIM_SEGMENT &&
                 journal_pinned_by(n->journal, 0, &pins) && pins == group;
     bool asked = full || group_lacks(p->group);

@@ -114,6 +114,7 @@ struct sim_node {
     uint64_t durable;    /* batch */
     uint64_t disk_at_ms; /* when the oldest pending write completes; 0: none timed */
     uint64_t back_at_ms; /* when it restarts */
+    uint64_t crowded_ms; /* until then its journal has no room for entries of others */
     uint64_t dies_in;    /* effects; 0: not in the middle of a turn */
     bool dying;          /* about to end: its disk refused to write, or it was killed in the middle */
     struct sim_place places[SIM_GROUPS_MAX];
@@ -128,6 +129,7 @@ struct sim_world {
     struct rng rng;
     uint64_t now;
     bool healed;
+    bool mending; /* healed, and still under load */
     size_t nodes_n;
     size_t groups_n;
     uint64_t voters[SIM_GROUPS_MAX][SIM_NODES_MAX]; /* the first configurations */
@@ -173,6 +175,7 @@ struct faults {
     uint64_t crash_at_ms;
     uint64_t crash_mean_ms;
     uint64_t fail_at_ms; /* a disk refuses a write */
+    uint64_t crowd_at_ms;
     uint64_t lose_at_ms; /* a disk is lost */
     uint64_t news_at_ms; /* nodes hear who is dead, */
     unsigned news_wrong; /* and in so many percent of cases one that is not */

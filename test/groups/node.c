@@ -445,6 +445,10 @@ void node_receive(struct sim_node *n, struct slice body)
         files_offered(n, group, body, &m);
         return;
     }
+    if (m.kind == MESSAGE_APPEND && n->world->now < n->crowded_ms) { /* as node_disk_admit() */
+        m.append.n = 0;
+        m.append.commit = m.append.commit < m.append.prev_index ? m.append.commit : m.append.prev_index;
+    }
     group_receive(p->group, n->world->now, &m);
     node_drain(n, group);
 }

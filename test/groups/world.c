@@ -67,7 +67,8 @@ static void world_load(struct sim_world *w, struct load *load)
         if (w->now < load->at_ms[g]) {
             continue;
         }
-        load->at_ms[g] = world_soon(w, load->mean_ms);
+        /* After healing it is steady: a gap by chance might free a follower that is stuck. */
+        load->at_ms[g] = w->healed ? w->now + load->mean_ms : world_soon(w, load->mean_ms);
         for (uint64_t id = 1; id <= w->nodes_n; id++) {
             node_propose(&w->nodes[id], g); /* whoever believes to lead */
         }
@@ -154,6 +155,24 @@ static const char *world_ails(struct sim_world *w, size_t group, uint64_t commit
         }
     }
     return NULL;
+}
+
+/* Has every member applied so much? */
+static bool world_has_reached(const struct sim_world *w, size_t group, uint64_t index)
+{
+    const struct members *members = oracle_members(w->oracle, group);
+    for (size_t i = 0; i < members->n; i++) {
+        const struct twin *t = &w->oracle->groups[group].twins[members->at[i].id];
+        const struct group *replica = w->nodes[t->home].places[group].group;
+        struct group_status s = {0};
+        if (t->fate == FATE_PLACED && replica != NULL) {
+            group_status(replica, &s);
+        }
+        if (s.applied < index) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool world_is_well(struct sim_world *w, const uint64_t *before)
@@ -250,32 +269,34 @@ static void world_rest(struct sim_world *w)
     }
 }
 
-/* Load and mending go on until no group needs mending; then all must become equal. */
+/* Load and mending go on until no group needs mending and every member has caught up: clients do not pause
+ * for that. Then all must become equal. */
 static void world_heal(struct sim_world *w, struct load *load)
 {
     uint64_t before[SIM_GROUPS_MAX] = {0};
     uint64_t begin = w->now;
     uint64_t look_at_ms = w->now;
-    bool mending = true;
+    w->mending = true;
     faults_end(w);
     for (size_t g = 0; g < w->groups_n; g++) {
         before[g] = oracle_committed(w->oracle, g);
     }
-    while (mending || !world_is_well(w, before)) {
+    while (w->mending || !world_is_well(w, before)) {
         look_at_ms += LOOK_MS;
         while (w->now < look_at_ms) {
             world_turn(w);
-            if (mending) {
+            if (w->mending) {
                 world_load(w, load);
             }
-            uint64_t due = mending ? world_load_deadline(w, load) : UINT64_MAX;
+            uint64_t due = w->mending ? world_load_deadline(w, load) : UINT64_MAX;
             world_pass(w, due < look_at_ms ? due : look_at_ms);
         }
-        mending = mending && w->now < begin + HEALED_LOAD_MS;
+        w->mending = w->mending && w->now < begin + HEALED_LOAD_MS;
         for (size_t g = 0; g < w->groups_n; g++) {
             bool needed = operator_mend(w, g);
-            bool moved = oracle_committed(w->oracle, g) >= before[g] + PROGRESS;
-            mending = mending || needed || !moved;
+            bool moved = oracle_committed(w->oracle, g) >= before[g] + PROGRESS &&
+                         world_has_reached(w, g, before[g] + PROGRESS);
+            w->mending = w->mending || needed || !moved;
         }
         if (w->now > begin + HEALED_MS) {
             world_is_ill(w, before);
