@@ -67,7 +67,7 @@ void group_note_heard(struct group *g, const struct message *m)
     peer->rejected = rejects || (peer->rejected && flow_is_no_news(g, peer, m));
     bool denied =
         rejects && m->term == g->term && core_match(g->core, m->from, &match) && flow_denies(m, match);
-    peer->denials = denied ? peer->denials + 1 : 0;
+    peer->denials = rejects ? peer->denials + denied : 0; /* later parts of a backlog are rejected, too */
     peer->denies_ms = peer->denials > 1 ? peer->denies_ms : g->now;
     peer->forgot =
         peer->denials >= DENIALS && g->now - peer->denies_ms >= DENIAL_HEARTBEATS * g->heartbeat_ms;

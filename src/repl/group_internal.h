@@ -39,7 +39,7 @@ struct peer {
     uint64_t rewound_ms; /* and when */
     bool heard;          /* it said something since its link was last lost */
     bool rejected;       /* it said that something is missing: sent may go back */
-    uint64_t denials;    /* so many times in a row it rejected what it had acknowledged, */
+    uint64_t denials;    /* so often it rejected what it had acknowledged, and accepted nothing, */
     uint64_t denies_ms;  /* the first time then */
     bool forgot;         /* it did so for long */
     bool held;           /* the way to it is full: nothing is sent but heartbeats about what it has */

@@ -220,7 +220,11 @@ START_TEST(a_leader_knows_a_follower_that_lost_what_it_had_acknowledged)
     cluster_crash(c, slow);
     cluster_cut(&c->nodes[slow], c->nodes[slow].first + c->nodes[slow].entries_n - 5);
     cluster_restart(c, slow, 1);
-    cluster_run(c, 5000);
+    if (_i == 0) {
+        cluster_run(c, 5000);
+    } else {
+        flow_work(c, leader, 10, 5000); /* what it lacks takes several appends */
+    }
     ck_assert(group_has_forgotten(c->nodes[leader].group, slow));
     cluster_free(c);
 }
@@ -344,7 +348,7 @@ Suite *group_flow_suite(void)
     tcase_add_test(t, what_is_lost_without_a_word_is_found_missing_and_sent_again);
     tcase_add_loop_test(t, a_peer_that_missed_entries_catches_up_while_a_light_load_goes_on, 0, 4);
     tcase_add_test(t, a_held_peer_says_so_when_what_it_was_sent_is_missing);
-    tcase_add_test(t, a_leader_knows_a_follower_that_lost_what_it_had_acknowledged);
+    tcase_add_loop_test(t, a_leader_knows_a_follower_that_lost_what_it_had_acknowledged, 0, 2);
     tcase_add_test(t, a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothing);
     tcase_add_test(t, a_follower_whose_disk_is_slow_to_install_a_snapshot_has_forgotten_nothing);
     tcase_add_test(t, an_entry_leaves_at_once_however_long_it_was_quiet_while_a_member_is_away);
