@@ -355,16 +355,11 @@ static void recover_warn_of_doubts(const struct recover *r)
 static void recover_warn_of_journals(const struct recover *r)
 {
     for (size_t i = 0; i < r->plan.n; i++) {
-        uint32_t shards = 0;
-        for (uint32_t shard = 0; shard < r->plan.map->shard_count; shard++) {
-            shards += recover_log(r, shard, i).overtaken;
-        }
-        if (shards > 0) {
+        if (r->found[i].overtaken) {
             out_note(r->ctl,
-                     "%s: snapshots of %" PRIu32
-                     " shards are newer than its journal, which may be an older copy: "
-                     "for those it does not count as here",
-                     recover_name(r, i), shards);
+                     "%s has a snapshot that is newer than its journal, which may be an older copy: its logs "
+                     "are used, but it does not count as here, and it may not start",
+                     recover_name(r, i));
         }
     }
 }
@@ -398,7 +393,7 @@ static int recover_conclude(const struct recover *r)
     if (unknown > 0) {
         out_error("recover: %" PRIu32 " of %" PRIu32
                   " shards may lose acknowledged writes: those that only missing "
-                  "replicas have",
+                  "replicas, or lost journals, have",
                   unknown, shards);
     }
     if (gone > 0) {

@@ -3,7 +3,7 @@
  * The journal is read once. Of entries only their terms are kept, as runs of the same term, and the
  * configurations among them, so memory is for terms and changes of members, not for entries. Then each
  * snapshot's file that a mark names is read from begin to end, its checksums looked at, its records dropped.
- * So is one that goes beyond the journal's log, whose place it takes. */
+ * So is one that is newer than the journal. */
 #include "recover/found.h"
 
 #include "base/mem.h"
@@ -301,8 +301,27 @@ static dkv_err found_settle(struct found *f, uint32_t group, struct disk *files,
     return found_unread(group, log->usable, why);
 }
 
-/* A file beyond the log: the journal is an older copy, or the node ended before it marked one that it had
- * fetched. All that a snapshot stands for is committed, even if its file is damaged. */
+/* 0: the journal does not have that entry. */
+static uint64_t found_term_at(const struct found_log *log, uint64_t index)
+{
+    uint64_t term = 0;
+    for (size_t at = 0; at < log->runs.len && index <= log->last; at += sizeof(struct found_run)) {
+        struct found_run run;
+        memcpy(&run, log->runs.data + at, sizeof run);
+        term = run.first <= index ? run.term : term;
+    }
+    return term;
+}
+
+/* Is that file beyond the log, or one within it that stands in for the marked one? */
+static bool found_is_newer(const struct found_log *log, const struct snapfile_id *id)
+{
+    return id->index > log->last || (log->usable != DKV_OK && id->index > log->mark.index &&
+                                     found_term_at(log, id->index) == id->term);
+}
+
+/* The journal is an older copy, or the node ended before it marked a file that it had fetched. All that a
+ * snapshot stands for is committed, even if its file is damaged. */
 static dkv_err found_overtake(struct found *f, const struct snapfile_id *id, struct disk *files,
                               struct buf *why)
 {
@@ -311,17 +330,20 @@ static dkv_err found_overtake(struct found *f, const struct snapfile_id *id, str
         .cluster = f->cluster, .group = id->group, .index = id->index, .term = id->term};
     struct members members = {0};
     dkv_err err = found_read_snapshot(files, &wanted, &members);
-    log->overtaken = true;
+    f->overtaken = true;
     log->commit = id->index > log->commit ? id->index : log->commit;
-    if (err == DKV_OK) {
-        log->mark = (struct journal_mark){.index = id->index, .term = id->term, .anew = true};
+    if (err != DKV_OK) {
+        return found_unread(id->group, err, why);
+    }
+    if (id->index > log->last) {
         log->last = id->index;
         log->term = id->term;
-        log->snapshot = id->index;
-        log->members = members;
-        log->usable = DKV_OK;
     }
-    return found_unread(id->group, err, why);
+    log->mark = (struct journal_mark){.index = id->index, .term = id->term};
+    log->snapshot = id->index;
+    log->usable = DKV_OK;
+    found_settle_members(log, &members);
+    return DKV_OK;
 }
 
 /* Not by snapfile_list(), which removes leftovers. */
@@ -337,7 +359,7 @@ static dkv_err found_read_unmarked(struct found *f, struct disk *files, struct b
         const char *name = (const char *)names.data + at;
         struct snapfile_id id;
         if (snapfile_parse_name(name, &id) && id.group < f->map->shard_count &&
-            id.index > f->logs[id.group].last) {
+            found_is_newer(&f->logs[id.group], &id)) {
             err = found_overtake(f, &id, files, why);
         }
         at += strlen(name) + 1;

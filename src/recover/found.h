@@ -25,7 +25,6 @@ struct found_log {
                      * wrong */
     dkv_err usable; /* DKV_OK, or what is wrong with the snapshot's file: DKV_NOT_FOUND, DKV_CORRUPT,
                      * DKV_UNSUPPORTED */
-    bool overtaken; /* a snapshot's file is beyond the journal, which may be an older copy */
     struct members members;   /* the latest configuration in the log; none: it is not known */
     struct journal_mark mark; /* index and term of the snapshot */
     uint64_t first;           /* private: index of the first entry in the journal; 0: none */
@@ -44,6 +43,7 @@ struct found {
     uint32_t node;
     uint32_t life; /* in which the node votes with this directory; 0: it never began to */
     uint8_t incarnation[INCARNATION_BYTES];
+    bool overtaken;           /* a snapshot's file is newer than the journal, which may be an older copy */
     struct found_peer *peers; /* owned; one for each node of the map, by id - 1 */
     struct map *map;          /* owned */
     struct found_log *logs;   /* owned; one for each group of the map, by id */

@@ -319,11 +319,23 @@ START_TEST(a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_who
     ck_assert_int_eq(read_it(), DKV_OK);
     expect_log(1, 2, 9, 9);
     expect_log(2, 1, 3, 0);
-    ck_assert(found.logs[1].overtaken && !found.logs[2].overtaken);
+    ck_assert(found.overtaken && found.logs[2].snapshot == 0);
     snapfile_name(&(struct snapfile_id){.group = 1, .index = 9, .term = 2}, name);
     memdisk_flip(files, name, 300);
     ck_assert_int_eq(read_it(), DKV_OK);
     expect_log(1, 2, 7, 9);
+}
+END_TEST
+
+START_TEST(a_newer_snapshot_within_the_log_stands_in_for_one_that_is_gone)
+{
+    uint64_t term = 2 + (uint64_t)_i; /* that of the log there, or another */
+    mark(1, 5, 2, true);
+    put(1, 6, 4, 2);
+    put_snapshot(1, 8, term, &one);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert_int_eq(found.logs[1].usable, _i == 0 ? DKV_OK : DKV_NOT_FOUND);
+    expect_log(1, 2, 9, _i == 0 ? 8 : 5);
 }
 END_TEST
 
@@ -437,6 +449,7 @@ Suite *found_suite(void)
     tcase_add_test(c, a_change_behind_the_snapshot_is_later_than_its_own);
     tcase_add_test(c, a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read);
     tcase_add_test(c, a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_whole);
+    tcase_add_loop_test(c, a_newer_snapshot_within_the_log_stands_in_for_one_that_is_gone, 0, 2);
     tcase_add_test(c, a_log_that_does_not_follow_its_snapshot_is_refused);
     tcase_add_test(c, a_group_that_the_map_does_not_know_is_refused);
     tcase_add_test(c, a_directory_without_a_map_or_a_journal_is_no_members);
