@@ -499,7 +499,8 @@ static int disk_open_dir(const char *path, struct buf *why)
     }
     /* Whoever made it may have ended before this. The parent may be closed to us, or know no syncs. */
     int parent = openat(dir, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool durable = parent < 0 ? errno == EACCES : disk_sync_names(parent) || errno == EINVAL;
+    bool durable =
+        parent < 0 ? syncfs(dir) == 0 || errno == EROFS : disk_sync_names(parent) || errno == EINVAL;
     durable = durable && disk_sync_names(dir);
     if (!durable) {
         buf_printf(why, "cannot make the names of %s durable: %s", path, strerror(errno));
