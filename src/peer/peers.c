@@ -137,6 +137,12 @@ size_t peers_backlog(const struct peers *p, uint32_t node)
     return d == NULL ? 0 : d->queue.bulk_bytes;
 }
 
+uint64_t peers_drained(const struct peers *p, uint32_t node)
+{
+    const struct dialed *d = peers_find(p, node);
+    return d == NULL ? 0 : d->queue.drained;
+}
+
 bool peers_up(const struct peers *p, uint32_t node)
 {
     const struct dialed *d = peers_find(p, node);

@@ -103,6 +103,9 @@ bool peers_send(struct peers *p, uint32_t node, const struct frame *f, bool urge
 /* Bytes of bulk to that node that its stream has no room for yet. */
 size_t peers_backlog(const struct peers *p, uint32_t node);
 
+/* Bytes of bulk to that node that have left the backlog for its stream so far. */
+uint64_t peers_drained(const struct peers *p, uint32_t node);
+
 /* Frames to that node can be queued now. */
 bool peers_up(const struct peers *p, uint32_t node);
 

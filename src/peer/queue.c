@@ -98,6 +98,7 @@ static struct chunk *queue_pop(struct queue *q)
     struct chunk *c = CONTAINER(list_pop(&q->chunks), struct chunk, link);
     ensure(q->bulk_bytes >= c->data.len);
     q->bulk_bytes -= c->data.len;
+    q->drained += c->data.len;
     return c;
 }
 

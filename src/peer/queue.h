@@ -15,6 +15,7 @@ struct queue {
     struct buf urgent;
     struct link chunks; /* of bulk, oldest first */
     size_t bulk_bytes;  /* in all chunks */
+    uint64_t drained;   /* bytes of bulk that were written, ever */
     struct buf spare;   /* memory that a chunk left, for the next */
 };
 

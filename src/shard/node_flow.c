@@ -5,6 +5,9 @@
  * the link has drained to a quarter. So a node that does not read costs the others LINK_APPENDS_BYTES and one
  * append, answers and requests to it wait behind no more than that, and nothing is dropped and sent again.
  *
+ * Requests and answers may keep a link full for good. So groups also go on when all that was on it at the
+ * hold has left: one append then gets through for each fill of the link.
+ *
  * A node whose disk is slower than the others' reads all the same, and what is too much for it it refuses
  * (node_disk_admit()): without a bound all of that would be sent again and again. So one of the entries on
  * their way to a node is marked, whichever group's, and until that one is on the disk there no more than
@@ -47,6 +50,15 @@ static bool flow_count(struct node *n, struct replica *r, const struct map_repli
     return f->behind > n->config.appends_bytes || peers_backlog(n->peers, to->node) > n->config.appends_bytes;
 }
 
+static void flow_hold(struct node *n, uint32_t node)
+{
+    struct flow *f = &n->flows[node];
+    if (!f->held) {
+        f->until = peers_drained(n->peers, node) + peers_backlog(n->peers, node);
+    }
+    f->held = true;
+}
+
 void node_on_send(void *ctx, struct replica *r, uint64_t to, struct slice body, bool urgent)
 {
     struct node *n = ctx;
@@ -63,7 +75,7 @@ void node_on_send(void *ctx, struct replica *r, uint64_t to, struct slice body, 
         group_lost(replica_group(r), to);
     } else if (flow_count(n, r, replica, body.len)) {
         group_hold(replica_group(r), to);
-        n->flows[replica->node].held = true;
+        flow_hold(n, replica->node);
     }
 }
 
@@ -97,7 +109,9 @@ static void flow_go_on(struct node *n, uint32_t node, uint64_t now_ms)
 static bool flow_may_go_on(const struct node *n, uint32_t node)
 {
     const struct flow *f = &n->flows[node];
-    return f->held && peers_backlog(n->peers, node) <= n->config.appends_bytes / 4 &&
+    return f->held &&
+           (peers_backlog(n->peers, node) <= n->config.appends_bytes / 4 ||
+            peers_drained(n->peers, node) >= f->until) &&
            (f->behind <= n->config.appends_bytes || !flow_is_marked(n, node));
 }
 

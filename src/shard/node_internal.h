@@ -24,7 +24,8 @@ struct seat {
     uint64_t round_at_ms; /* when the last read round began, */
     uint64_t round_lost_ms;    /* and when it is given up */
     uint64_t close;            /* a standby that was close at the last look (reconcile.h); 0: none */
-    uint64_t before;           /* the commit index at that look; 0: there was none */
+    uint64_t before;           /* the commit index at an earlier look; 0: there was none */
+    uint64_t before_ms;        /* when that was */
     uint64_t look_ms;          /* the next one, at the earliest */
     uint64_t leave_not_before; /* a leadership is not handed over again because of the disk sooner */
     struct room_watch room;
@@ -62,6 +63,7 @@ struct refreshing {
 /* Entries on their way to another node: node_flow.c. */
 struct flow {
     bool held;      /* there are enough, and groups were told */
+    uint64_t until; /* peers_drained() when all is gone that was on the link then */
     uint32_t shard; /* the marked one is of this shard, */
     uint64_t index; /* at this place of its log; */
     size_t behind;  /* bytes that were sent after it */

@@ -164,7 +164,10 @@ void reconcile_turn(struct node *n, struct seat *seat, uint64_t now_ms)
     reconcile_look(n, seat, &v);
     reconcile_step(&v, &step);
     seat->close = step.close;
-    seat->before = v.commit;
+    if (seat->before == 0 || now_ms >= seat->before_ms + n->config.election_ms / 2) {
+        seat->before = v.commit;
+        seat->before_ms = now_ms;
+    }
     switch (step.kind) {
     case RECONCILE_NOTHING:
         break;

@@ -16,8 +16,8 @@
 #include "topo/map.h"
 
 /* A follower that is at most so many entries behind the commit index is close to it, and so is one that has
- * what was committed a heartbeat ago: under load that is more. One that has nothing is not, however short the
- * log: it may wait for a large snapshot. */
+ * what was committed up to half an election timeout ago: under load that is more. One that has nothing is
+ * not, however short the log: it may wait for a large snapshot. */
 #define RECONCILE_CLOSE 64u
 
 /* What the leader knows of a member. */
@@ -31,7 +31,7 @@ struct reconcile_view {
     struct reconcile_member at[REPLICAS_MAX]; /* by place in members */
     uint64_t self;                            /* replica id */
     uint64_t commit;
-    uint64_t before;               /* that index at the last look, a heartbeat ago; 0: there was none */
+    uint64_t before;               /* that index at an earlier look; 0: there was none */
     const struct map_shard *shard; /* what should be */
     uint64_t epoch;                /* of that map */
     uint64_t close;                /* the standby that was close at the last look; 0: none */

@@ -132,7 +132,8 @@ static void replica_on_expired(struct replica_write *op, dkv_err err)
     struct replica *r = CONTAINER(op, struct replica, expire);
     struct link late;
     struct link *item;
-    r->expiry = err == DKV_OK && op->result.more ? EXPIRY_LEFT_SOME : EXPIRY_EVEN;
+    bool is_behind = err == DKV_OK ? op->result.more : err == DKV_UNKNOWN; /* it took too long to tell */
+    r->expiry = is_behind ? EXPIRY_LEFT_SOME : EXPIRY_EVEN;
     list_detach(&r->late, &late);
     while ((item = list_pop(&late)) != NULL) {
         struct replica_write *w = CONTAINER(item, struct replica_write, link);
@@ -180,7 +181,8 @@ static void replica_expire(struct replica *r, uint64_t now_ms)
     };
     r->expiry = EXPIRY_PROPOSED;
     r->expire_not_before = now_ms + EXPIRE_GATHER_MS;
-    replica_write(r, &r->expire);
+    list_push(r->queue.next, &r->expire.link); /* first: behind a flood of writes its turn might never come */
+    replica_stir(r);
 }
 
 /* Writes may bring keys faster than one entry a round trip takes them, and leases wait in the same line.

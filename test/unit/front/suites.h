@@ -31,6 +31,7 @@ Suite *http_watch_suite(void);
 Suite *lives_suite(void);
 Suite *sessions_suite(void);
 Suite *snapshots_suite(void);
+Suite *steady_suite(void);
 Suite *watch_suite(void);
 Suite *watch_load_suite(void);
 
