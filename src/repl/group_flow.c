@@ -65,9 +65,9 @@ void group_note_heard(struct group *g, const struct message *m)
     }
     bool rejects = m->append_result.rejected != 0;
     peer->rejected = rejects || (peer->rejected && flow_is_no_news(g, peer, m));
-    bool denied =
-        rejects && m->term == g->term && core_match(g->core, m->from, &match) && flow_denies(m, match);
-    peer->denials = rejects ? peer->denials + denied : 0; /* later parts of a backlog are rejected, too */
+    /* The later parts of a backlog are rejected, too: they neither count nor end the count. */
+    bool counts = rejects && m->term == g->term && core_match(g->core, m->from, &match) && match > 0;
+    peer->denials = counts ? peer->denials + flow_denies(m, match) : 0;
     peer->denies_ms = peer->denials > 1 ? peer->denies_ms : g->now;
     peer->forgot =
         peer->denials >= DENIALS && g->now - peer->denies_ms >= DENIAL_HEARTBEATS * g->heartbeat_ms;
@@ -297,5 +297,6 @@ void group_lost(struct group *g, uint64_t replica)
     struct peer *p = group_peer(g, replica);
     p->term = 0;
     p->held = false;
+    p->denials = 0;
     p->heard = false; /* another process may be there now */
 }
