@@ -313,11 +313,11 @@ static uint64_t found_term_at(const struct found_log *log, uint64_t index)
     return term;
 }
 
-/* Is that file beyond the log, or one within it that stands in for the marked one? */
+/* Does that file have what the log has not, or stand in for the marked one? */
 static bool found_is_newer(const struct found_log *log, const struct snapfile_id *id)
 {
-    return id->index > log->last || (log->usable != DKV_OK && id->index > log->mark.index &&
-                                     found_term_at(log, id->index) == id->term);
+    return id->index > log->mark.index &&
+           (found_term_at(log, id->index) != id->term || log->usable != DKV_OK);
 }
 
 /* The journal is an older copy, or the node ended before it marked a file that it had fetched. All that a
@@ -335,7 +335,8 @@ static dkv_err found_overtake(struct found *f, const struct snapfile_id *id, str
     if (err != DKV_OK) {
         return found_unread(id->group, err, why);
     }
-    if (id->index > log->last) {
+    if (found_term_at(log, id->index) != id->term) {
+        found_cut(log, 0);
         log->last = id->index;
         log->term = id->term;
     }

@@ -143,7 +143,7 @@ static dkv_err rebuild_state(const struct rebuild *r, uint32_t shard, const stru
         err = rebuild_begin(r, shard, &log->mark, out);
     }
     for (size_t i = 0; err == DKV_OK && i < s->n; i++) {
-        if (s->first + i > log->mark.index) {
+        if (s->first + i > log->mark.index && s->first + i <= log->last) {
             err = rebuild_apply(out->state, s->first + i, &s->entries[i]);
         }
     }

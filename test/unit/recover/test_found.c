@@ -334,8 +334,8 @@ START_TEST(a_newer_snapshot_within_the_log_stands_in_for_one_that_is_gone)
     put(1, 6, 4, 2);
     put_snapshot(1, 8, term, &one);
     ck_assert_int_eq(read_it(), DKV_OK);
-    ck_assert_int_eq(found.logs[1].usable, _i == 0 ? DKV_OK : DKV_NOT_FOUND);
-    expect_log(1, 2, 9, _i == 0 ? 8 : 5);
+    ck_assert_int_eq(found.logs[1].usable, DKV_OK);
+    expect_log(1, term, _i == 0 ? 9 : 8, 8);
 }
 END_TEST
 
