@@ -3,8 +3,8 @@
  *
  * What is written has no name until outfile_finish(): when the command fails, is interrupted or killed, what
  * was under the name stays as it was, and nothing is left beside it. (A file system that cannot do that gets
- * a file FILE.RANDOM.part, which a killed process leaves behind.) A device or pipe is written in place; a link
- * that leads nowhere is refused. */
+ * a file FILE.RANDOM.part, which a killed process leaves behind.) A device or pipe is written in place; a
+ * link that leads nowhere is refused. */
 #ifndef DKV_DKVCTL_OUTFILE_H
 #define DKV_DKVCTL_OUTFILE_H
 

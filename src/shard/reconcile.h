@@ -16,8 +16,8 @@
 #include "topo/map.h"
 
 /* A follower that is at most so many entries behind the commit index is close to it, and so is one that has
- * what was committed up to half an election timeout ago: under load that is more. One that has nothing is
- * not, however short the log: it may wait for a large snapshot. */
+ * what was committed up to about half an election timeout ago: under load that is more. One that has
+ * nothing is not, however short the log: it may wait for a large snapshot. */
 #define RECONCILE_CLOSE 64u
 
 /* What the leader knows of a member. */

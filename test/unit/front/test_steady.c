@@ -59,10 +59,10 @@ START_TEST(a_replacement_that_is_far_away_becomes_a_voter)
     pass_ms(world, 5000);
     ask(world, 1, &(struct request){.op = OP_REPLACE, .key = slice_str("n3"), .timeout_ms = 3000}, &a);
     ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
-    net_sim_move(world->net, 3, 140);
-    keep_writing(&p, 6, 500);
+    net_sim_move(world->net, 3, 40);
+    keep_writing(&p, 40, 200);
     world_start(world, 3);
-    keep_writing(&p, 6, 6000);
+    keep_writing(&p, 40, 3000);
     ck_assert_uint_eq(group_voters(replica_group(world_replica(world, 1, 1)), voters), 3);
 }
 END_TEST
@@ -89,7 +89,7 @@ START_TEST(entries_get_through_a_link_that_requests_keep_full)
         lights[i] = (struct asked){.call = {.request = small, .cb = asked_done}};
         router_submit(world->hosts[1].router, &lights[i].call);
     }
-    keep_writing(&large, WRITERS, 600); /* several fills of the link */
+    keep_writing(&large, WRITERS, 600);                         /* several fills of the link */
     ck_assert(lights[1].done && lights[1].reply.err == DKV_OK); /* with node 3 */
     ck_assert_uint_ge(replica_status(world_replica(world, 2, 1))->last, lights[1].reply.id);
 }
