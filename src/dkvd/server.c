@@ -418,19 +418,24 @@ static int server_lock(struct server *s)
     return 0;
 }
 
-static int server_open_disk(struct server *s, const char *directory, struct disk **out)
+static dkv_err server_open_disk(struct server *s, const char *directory, struct disk **out, struct buf *why)
 {
     struct buf path = {0};
-    struct buf why = {0};
     buf_printf(&path, "%s/%s", s->options->settings.data_dir, directory);
+    dkv_err err = net_disk_open(s->net, buf_text(&path), out, why);
+    buf_fini(&path);
+    return err;
+}
+
+static int server_open_disks(struct server *s)
+{
+    struct buf why = {0};
     dkv_err err = net_sync_directory(s->options->settings.data_dir, &why);
-    if (err == DKV_OK) {
-        err = net_disk_open(s->net, buf_text(&path), out, &why);
-    }
+    err = err == DKV_OK ? server_open_disk(s, "journal", &s->disk, &why) : err;
+    err = err == DKV_OK ? server_open_disk(s, "snapshots", &s->files, &why) : err;
     if (err != DKV_OK) {
         log_error("event=start_failed reason=\"%s\"", buf_text(&why));
     }
-    buf_fini(&path);
     buf_fini(&why);
     return err == DKV_OK ? 0 : FATAL_STORAGE;
 }
@@ -537,10 +542,7 @@ static int server_start(struct server *s)
 {
     int code = server_lock(s);
     if (code == 0) {
-        code = server_open_disk(s, "journal", &s->disk);
-    }
-    if (code == 0) {
-        code = server_open_disk(s, "snapshots", &s->files);
+        code = server_open_disks(s);
     }
     if (code == 0) {
         code = server_open_node(s);
