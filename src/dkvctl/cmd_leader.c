@@ -22,7 +22,7 @@ static struct json *leader_json(const struct shard_view *v)
     json_set(shard, "id", json_new_number(v->id));
     json_set(shard, "leader", v->leader.len > 0 ? json_new_bytes(v->leader) : json_new_null());
     json_set(shard, "meant", json_new_bytes(leader_meant(v)));
-    json_set(shard, "term", v->known ? json_new_number(v->term) : json_new_null());
+    json_set(shard, "term", shard_figure_json(v, v->term));
     return shard;
 }
 

@@ -128,7 +128,7 @@ static struct json *shard_name_json(struct slice name)
     return name.len > 0 ? json_new_bytes(name) : json_new_null();
 }
 
-static struct json *shard_figure_json(const struct shard_view *v, uint64_t figure)
+struct json *shard_figure_json(const struct shard_view *v, uint64_t figure)
 {
     return v->known ? json_new_number(figure) : json_new_null();
 }

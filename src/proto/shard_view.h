@@ -73,6 +73,9 @@ bool status_view_meta(const struct status_view *s, struct shard_view *out);
 bool status_view_find(const struct status_view *s, uint64_t shard, struct shard_view *out);
 void status_view_fini(struct status_view *s);
 
+/* One of that shard's figures; null if they are not known. */
+struct json *shard_figure_json(const struct shard_view *v, uint64_t figure);
+
 /* All that is known of a shard. */
 struct json *shard_view_json(const struct shard_view *v);
 
