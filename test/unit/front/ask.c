@@ -120,6 +120,16 @@ struct request get(const char *key, enum consistency consistency)
         .op = OP_GET, .key = slice_str(key), .consistency = consistency, .timeout_ms = 3000};
 }
 
+const char *key_in(const struct world *w, uint32_t shard, char key[16])
+{
+    for (unsigned i = 0;; i++) {
+        snprintf(key, 16, "k%u", i);
+        if (ring_find(node_ring(w->hosts[1].node), slice_str(key)) == shard) {
+            return key;
+        }
+    }
+}
+
 struct slice asked_token(const struct asked *a)
 {
     return slice_of(a->token, a->token_len);

@@ -38,6 +38,9 @@ void pass_ms(struct world *w, uint64_t ms);
 struct request put(const char *key, const char *value);
 struct request get(const char *key, enum consistency consistency);
 
+/* A key of that shard, written to key. */
+const char *key_in(const struct world *w, uint32_t shard, char key[16]);
+
 /* The token of an answer, for the next request. It points into a. */
 struct slice asked_token(const struct asked *a);
 

@@ -526,15 +526,6 @@ START_TEST(a_follower_with_a_slow_disk_is_sent_no_more_than_it_takes_and_catches
 }
 END_TEST
 
-/* A key of that shard. */
-static const char *key_in(uint32_t shard, char key[16])
-{
-    for (int i = 0; i == 0 || ring_find(node_ring(world->hosts[1].node), slice_str(key)) != shard; i++) {
-        snprintf(key, 16, "k%d", i);
-    }
-    return key;
-}
-
 static uint64_t committed(uint32_t node, uint32_t shard)
 {
     return replica_status(node_replica(world->hosts[node].node, shard))->commit;
@@ -567,8 +558,8 @@ START_TEST(a_busy_shard_leaves_others_their_share_of_a_slow_disk)
     while (world_leader(world, other) != leader) {
         other++;
     }
-    key_in(1, busy_key);
-    key_in(other, quiet_key);
+    key_in(world, 1, busy_key);
+    key_in(world, other, quiet_key);
     world->hosts[slow].write_ms = 100;
     for (int i = 0; i < WRITERS; i++) {
         busy[i].done = true;

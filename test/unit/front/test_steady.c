@@ -1,7 +1,6 @@
 /* test_steady.c - what has to come to its end while clients go on without a pause, in virtual time. */
 #include "base/rng.h"
 #include "shard/node_internal.h"
-#include "topo/ring.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
@@ -38,16 +37,6 @@ static void keep_writing(const struct request *q, unsigned n, uint64_t ms)
     }
 }
 
-static const char *key_in(uint32_t shard, char key[16])
-{
-    for (unsigned i = 0;; i++) {
-        snprintf(key, 16, "k%u", i);
-        if (ring_find(node_ring(world->hosts[1].node), slice_str(key)) == shard) {
-            return key;
-        }
-    }
-}
-
 START_TEST(a_replacement_that_is_far_away_becomes_a_voter)
 {
     struct asked a;
@@ -80,8 +69,8 @@ START_TEST(entries_get_through_a_link_that_requests_keep_full)
     for (size_t i = 0; i < sizeof noise / sizeof noise[0]; i++) {
         noise[i] = rng_next(&world->rng);
     }
-    struct request large = put(key_in(2, there), "");
-    struct request small = put(key_in(1, here), "v");
+    struct request large = put(key_in(world, 2, there), "");
+    struct request small = put(key_in(world, 1, here), "v");
     large.value = slice_of(noise, sizeof noise);
     large.timeout_ms = 20000;
     for (size_t i = 0; i < 2; i++) {
