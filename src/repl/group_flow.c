@@ -23,6 +23,19 @@
 #define DENIAL_HEARTBEATS 30u
 #define DENIALS           10u
 
+/* All places are taken: the first of one that is no member, or no longer. A group has fewer others. */
+static size_t flow_spare_place(struct group *g)
+{
+    struct members members = {.n = 0};
+    uint64_t index;
+    size_t i = 0;
+    (void)group_members(g, &members, &index); /* a change may be on its way */
+    while (i < REPLICAS_MAX - 1 && members_find(&members, g->peers[i].id) != NULL) {
+        i++;
+    }
+    return i;
+}
+
 struct peer *group_peer(struct group *g, uint64_t id)
 {
     size_t i = 0;
@@ -32,7 +45,7 @@ struct peer *group_peer(struct group *g, uint64_t id)
         }
         i++;
     }
-    i = i < REPLICAS_MAX ? i : g->now % REPLICAS_MAX; /* more talk than a group has members: any will do */
+    i = i < REPLICAS_MAX ? i : flow_spare_place(g);
     g->peers[i] = (struct peer){.id = id};
     return &g->peers[i];
 }
@@ -57,16 +70,18 @@ static bool flow_is_no_news(const struct group *g, const struct peer *p, const s
 void group_note_heard(struct group *g, const struct message *m)
 {
     struct peer *peer = group_peer(g, m->from);
-    uint64_t match;
+    uint64_t match = 0;
     peer->heard = true;
     peer->heard_ms = g->now;
     if (m->kind != MESSAGE_APPEND_RESULT) {
         return;
     }
     bool rejects = m->append_result.rejected != 0;
-    peer->rejected = rejects || (peer->rejected && flow_is_no_news(g, peer, m));
+    bool known = rejects && core_match(g->core, m->from, &match);
+    bool stale = known && m->append_result.rejected <= match; /* nothing will be sent again for it (G5) */
+    peer->rejected = rejects ? peer->rejected || !stale : peer->rejected && flow_is_no_news(g, peer, m);
     /* The later parts of a backlog are rejected, too: they neither count nor end the count. */
-    bool counts = rejects && m->term == g->term && core_match(g->core, m->from, &match) && match > 0;
+    bool counts = known && m->term == g->term && match > 0;
     peer->denials = counts ? peer->denials + flow_denies(m, match) : 0;
     peer->denies_ms = peer->denials > 1 ? peer->denies_ms : g->now;
     peer->forgot =

@@ -205,6 +205,41 @@ START_TEST(a_held_peer_says_so_when_what_it_was_sent_is_missing)
 }
 END_TEST
 
+START_TEST(a_rejection_of_what_is_acknowledged_since_leaves_later_entries_awaited)
+{
+    uint64_t leader;
+    uint64_t slow;
+    struct cluster *c = flow_cluster(&leader, &slow);
+    struct group *g = c->nodes[leader].group;
+    struct group_status before = flow_status(c, leader);
+    struct message m = {.kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = before.term};
+    c->nodes[slow].slow = true;
+    flow_work(c, leader, 10, 10);
+    m.append_result.rejected = before.last;
+    m.append_result.last_index = before.last - 1;
+    group_receive(g, c->now, &m);
+    ck_assert_uint_eq(group_awaited(g, slow), flow_status(c, leader).last);
+    cluster_free(c);
+}
+END_TEST
+
+/* As those that were members once: a leader may outlast many replacements. */
+START_TEST(nothing_of_a_member_is_forgotten_for_others_that_were_heard)
+{
+    uint64_t leader;
+    uint64_t slow;
+    struct cluster *c = flow_cluster(&leader, &slow);
+    struct group *g = c->nodes[leader].group;
+    group_hold(g, slow);
+    for (uint64_t other = 100; other < 100 + 3 * REPLICAS_MAX; other++) {
+        group_lost(g, other);
+        flow_work(c, leader, 1, 10);
+    }
+    ck_assert_uint_eq(c->nodes[slow].entries_to, 0);
+    cluster_free(c);
+}
+END_TEST
+
 START_TEST(a_leader_knows_a_follower_that_lost_what_it_had_acknowledged)
 {
     uint64_t leader;
@@ -348,6 +383,8 @@ Suite *group_flow_suite(void)
     tcase_add_test(t, what_is_lost_without_a_word_is_found_missing_and_sent_again);
     tcase_add_loop_test(t, a_peer_that_missed_entries_catches_up_while_a_light_load_goes_on, 0, 4);
     tcase_add_test(t, a_held_peer_says_so_when_what_it_was_sent_is_missing);
+    tcase_add_test(t, a_rejection_of_what_is_acknowledged_since_leaves_later_entries_awaited);
+    tcase_add_test(t, nothing_of_a_member_is_forgotten_for_others_that_were_heard);
     tcase_add_loop_test(t, a_leader_knows_a_follower_that_lost_what_it_had_acknowledged, 0, 2);
     tcase_add_test(t, a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothing);
     tcase_add_test(t, a_follower_whose_disk_is_slow_to_install_a_snapshot_has_forgotten_nothing);
