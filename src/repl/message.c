@@ -232,6 +232,12 @@ bool message_append_is_sound(const struct message *m)
     return term <= m->term && (m->append.prev_index == 0) == (m->append.prev_term == 0);
 }
 
+void message_drop_entries(struct message *m)
+{
+    m->append.n = 0;
+    m->append.commit = m->append.commit < m->append.prev_index ? m->append.commit : m->append.prev_index;
+}
+
 bool message_snapshot_is_sound(const struct message *m, struct members *members)
 {
     uint64_t conf_index = m->snapshot.conf_index;

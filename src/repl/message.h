@@ -75,6 +75,9 @@ dkv_err message_decode(struct slice in, struct message *out, struct entry *entri
  * Nothing else comes from a correct leader. */
 bool message_append_is_sound(const struct message *m);
 
+/* Make an APPEND a heartbeat: without its entries, and without a commit that only they would vouch for. */
+void message_drop_entries(struct message *m);
+
 /* For a SNAPSHOT: it ends at an entry of at most the sender's term, its configuration can be read and came
  * before that, and the words for the file are not too long. Then *members is the configuration. */
 bool message_snapshot_is_sound(const struct message *m, struct members *members);

@@ -309,7 +309,8 @@ static uint64_t disk_heir(struct node *n, const struct seat *seat, uint64_t now_
         const struct member *m = members_find(&members, r->id);
         uint64_t match = 0;
         if (m != NULL && m->role == MEMBER_VOTER && r->node != n->config.self &&
-            node_disk_is_well_at(n, r->node, now_ms) && group_match(group, r->id, &match) &&
+            node_disk_is_well_at(n, r->node, now_ms) && group_is_in_step(group, r->id) &&
+            group_match(group, r->id, &match) &&
             match + RECONCILE_CLOSE >= replica_status(seat->replica)->commit) {
             return r->id;
         }
@@ -372,10 +373,7 @@ void node_disk_admit(const struct node *n, const struct replica *r, struct messa
 {
     if (m->kind == MESSAGE_APPEND && m->append.n > 0 &&
         (journal_is_crowded(n->journal) || replica_is_choked(r))) {
-        m->append.n = 0;
-        if (m->append.commit > m->append.prev_index) {
-            m->append.commit = m->append.prev_index;
-        }
+        message_drop_entries(m);
     }
 }
 

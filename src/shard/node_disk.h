@@ -4,9 +4,9 @@
  * of the floor was written; every turn looks how long the journal's write has been on its way.
  * Full is also a journal that is crowded (wal/journal.h), whatever the floor.
  *
- * While the disk is full or slow, leaderships here are handed over, each to a voter that is close behind and
- * whose node says in its HEALTH, asked for every DISK_ASK_MS, that its own disk is well. A handover that does
- * not succeed is tried again after DISK_PAUSE_MS. When the disk is full, leaders that are still here after
+ * While the disk is full or slow, leaderships here are handed over, each to a voter that answers, is close
+ * behind, and whose node says in its HEALTH, asked for every DISK_ASK_MS, that its own disk is well. One that
+ * fails is tried again after DISK_PAUSE_MS. When the disk is full, leaders that are still here after
  * DISK_LEAVE_MS, or a DISK_LEAVE_PART of the floor, refuse the writes of clients. All else goes on: entries
  * of other leaders are stored as long as the journal is not crowded, then only votes and the like; heartbeats
  * are always answered.

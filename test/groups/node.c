@@ -446,8 +446,7 @@ void node_receive(struct sim_node *n, struct slice body)
         return;
     }
     if (m.kind == MESSAGE_APPEND && n->world->now < n->crowded_ms) { /* as node_disk_admit() */
-        m.append.n = 0;
-        m.append.commit = m.append.commit < m.append.prev_index ? m.append.commit : m.append.prev_index;
+        message_drop_entries(&m);
     }
     group_receive(p->group, n->world->now, &m);
     node_drain(n, group);

@@ -207,6 +207,28 @@ START_TEST(a_frozen_node_is_no_heir_though_it_is_named)
 }
 END_TEST
 
+/* It has just said that its disk is well. */
+START_TEST(a_leader_with_a_full_disk_does_not_hand_over_to_a_node_that_froze)
+{
+    uint32_t frozen = (uint32_t)_i;
+    struct world *w = world_new(11, 3, 3, 1);
+    w->floor.bytes = 100000;
+    for (uint32_t node = 1; node <= 3; node++) {
+        world_start(w, node);
+    }
+    pass_ms(w, 8000);
+    ck_assert_uint_eq(world_leader(w, 1), 1);
+    put_keys(w, 1, "v");
+    pass_ms(w, FLOOR_LOOK_MS);
+    world_sleep(w, frozen, 10000);
+    pass_ms(w, 5 * WORLD_HEARTBEAT_MS);
+    memdisk_limit(w->hosts[1].disk, world_disk_usage(w->hosts[1].disk).bytes + 1000);
+    pass_ms(w, FLOOR_LOOK_MS + 150);
+    ck_assert_uint_eq(world_leader(w, 1), 5 - frozen);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(one_that_is_far_behind_is_no_heir_for_having_answered)
 {
     struct world *w = running(3, 3);
@@ -453,15 +475,22 @@ START_TEST(no_frame_changes_a_level_that_is_decided)
 }
 END_TEST
 
-START_TEST(the_feature_level_does_not_rise_while_a_node_is_down)
+/* Three nodes at the lowest level, of which that one knows no higher. */
+static struct world *running_with_older(uint32_t older)
 {
     struct world *w = world_new(3, 3, 3, 2);
     world_set_level(w, MAP_LEVEL_LEAST);
-    w->hosts[2].level = MAP_LEVEL_LEAST;
+    w->hosts[older].level = MAP_LEVEL_LEAST;
     for (uint32_t node = 1; node <= 3; node++) {
         world_start(w, node);
     }
     pass_ms(w, 5000);
+    return w;
+}
+
+START_TEST(the_feature_level_does_not_rise_while_a_node_is_down)
+{
+    struct world *w = running_with_older(2);
     ck_assert_uint_eq(world_leader(w, META_GROUP), 1);
     world_kill(w, 3, false); /* to go back to the older program */
     world_kill(w, 2, false);
@@ -528,13 +557,7 @@ END_TEST
 /* No program here writes a map of a level that this one cannot read: the answer is made up. */
 START_TEST(the_guess_of_a_newer_program_ends_nobody_who_asks_for_a_map)
 {
-    struct world *w = world_new(3, 3, 3, 1);
-    world_set_level(w, MAP_LEVEL_LEAST);
-    w->hosts[1].level = MAP_LEVEL_LEAST;
-    for (uint32_t node = 1; node <= 3; node++) {
-        world_start(w, node);
-    }
-    pass_ms(w, 5000);
+    struct world *w = running_with_older(1);
     struct node *n = w->hosts[1].node;
     node_refresh_map(n);
     ck_assert(n->refresh.busy);
@@ -569,6 +592,7 @@ Suite *cluster_suite(void)
     tcase_add_test(t, nobody_hands_over_to_a_node_that_is_down);
     tcase_add_loop_test(t, a_frozen_node_is_no_heir_while_another_answers, 2, 4);
     tcase_add_test(t, a_frozen_node_is_no_heir_though_it_is_named);
+    tcase_add_loop_test(t, a_leader_with_a_full_disk_does_not_hand_over_to_a_node_that_froze, 2, 4);
     tcase_add_test(t, one_that_is_far_behind_is_no_heir_for_having_answered);
     tcase_add_test(t, the_last_node_waits_for_no_heir);
     tcase_add_test(t, a_node_whose_disk_was_lost_comes_back_with_all_data);
