@@ -62,12 +62,14 @@ static struct message fetch_message(const struct fetch *f)
     return m;
 }
 
-/* Would it end the doubt about the state of r? */
+/* Would it end the doubt about the state of r? One that is ahead of r could not be finished before r gets
+ * there, which may be never, and would keep all other groups from fetching: it is asked for again. */
 static bool fetch_repairs(const struct snapshots *s, const struct replica *r, const struct message *m)
 {
     uint64_t least = drift_least(s->node->drifts, replica_shard(r));
     struct members members;
-    return least != 0 && m->snapshot.last_index >= least && !replica_status(r)->installing &&
+    return least != 0 && m->snapshot.last_index >= least &&
+           m->snapshot.last_index <= replica_status(r)->applied && !replica_status(r)->installing &&
            message_snapshot_is_sound(m, &members);
 }
 
@@ -167,9 +169,6 @@ static void fetch_mend(struct snapshots *s)
     if (!fetch_is_wanted(f)) {
         fetch_undo(s, DKV_OK, "not needed any more");
         return;
-    }
-    if (f->id.index > replica_status(f->replica)->applied) {
-        return; /* it gets there, or its leader offers a later one */
     }
     if (group_term_at(replica_group(f->replica), f->id.index) != f->id.term) {
         fetch_undo(s, DKV_CORRUPT, "it is of another history than the log here");
@@ -355,7 +354,7 @@ void fetch_turn(struct snapshots *s, uint64_t now_ms)
 uint64_t fetch_deadline(const struct fetch *f)
 {
     if (f->state == FETCH_MENDING) {
-        return f->replica == NULL || f->id.index <= replica_status(f->replica)->applied ? 0 : UINT64_MAX;
+        return 0;
     }
     return f->state == FETCH_ASKING ? f->ask_ms : UINT64_MAX;
 }
@@ -445,9 +444,6 @@ static void fetch_renew(struct fetch *f, uint32_t from, const struct message *m)
  */
 static bool fetch_gives_way(const struct fetch *f, uint32_t group, const struct message *m, uint64_t now_ms)
 {
-    if (f->state == FETCH_MENDING) {
-        return f->id.group == group; /* the log here ends before it: it waits for what will not come */
-    }
     if (f->state != FETCH_ASKING) {
         return false; /* soon enough */
     }

@@ -1,5 +1,6 @@
 /* test_drift.c - a node whose memory fails, as its clients see it: whole nodes in virtual time. */
 #include "shard/drift.h"
+#include "shard/snapshots_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
@@ -184,6 +185,28 @@ START_TEST(it_serves_again_when_its_state_is_made_anew)
 }
 END_TEST
 
+/* It hears nothing of its leader, and the third node has a snapshot of what was written since. */
+START_TEST(a_repair_that_cannot_be_finished_leaves_the_fetching_to_other_shards)
+{
+    struct asked a;
+    struct request p = put("later", "v");
+    uint32_t leader = world_leader(world, SHARD);
+    uint32_t node = some_follower();
+    let_drift(node);
+    net_sim_cut(world->net, leader, node, true);
+    ask(world, leader, &p, &a);
+    pass_ms(world, 500);
+    node_snapshot_now(world->hosts[6 - leader - node].node, SHARD);
+    pass_ms(world, 500);
+    memdisk_limit(world->hosts[node].files, UINT64_MAX);
+    pass_ms(world, 20000);
+    ck_assert(in_doubt(node));
+    ck_assert_int_eq(world->hosts[node].node->snapshots->fetch.state, FETCH_IDLE);
+    net_sim_heal(world->net);
+    let_repair(node);
+}
+END_TEST
+
 Suite *drift_suite(void)
 {
     Suite *suite = suite_create("drift");
@@ -195,6 +218,7 @@ Suite *drift_suite(void)
     tcase_add_test(t, a_leader_in_doubt_hands_over_before_it_answers_anything);
     tcase_add_test(t, a_watcher_at_a_node_in_doubt_hears_of_the_next_change_all_the_same);
     tcase_add_test(t, it_serves_again_when_its_state_is_made_anew);
+    tcase_add_test(t, a_repair_that_cannot_be_finished_leaves_the_fetching_to_other_shards);
     suite_add_tcase(suite, t);
     return suite;
 }
