@@ -124,12 +124,9 @@ static void take_undo(struct snapshots *s, struct take *t)
         s->marked[t->id.group].outgrew_memory = t->state_bytes;
     }
     if (t->err != DKV_OK) {
-        s->stats.failed++;
-        s->marked[t->id.group].failures++;
         log_warn("event=snapshot_failed shard=%u index=%llu err=\"%s\"", t->id.group,
                  (unsigned long long)t->id.index, err_text(t->err));
-        snapshots_pause(s, node_now(s->node));
-        snapshots_ask(s, t->id.group);
+        snapshots_failed(s, t->id.group, t->err, node_now(s->node));
     }
     take_end_view(t);
     take_move(t, TAKE_UNDOING);

@@ -177,6 +177,22 @@ void snapshots_pause(struct snapshots *s, uint64_t now_ms)
     s->retry_at_ms = s->look_ms;
 }
 
+/* The first failure may be one of the whole disk, and room is lacking for all groups. One that fails again
+ * and again otherwise, say as no file may be so large, pauses alone: the others go on. */
+void snapshots_failed(struct snapshots *s, uint32_t group, dkv_err err, uint64_t now_ms)
+{
+    struct snapshot_marked *m = &s->marked[group];
+    uint64_t pause_ms = (uint64_t)SNAPSHOT_RETRY_MS << (m->failures < 16 ? m->failures : 16);
+    if (m->failures == 0 || err == DKV_NO_SPACE) {
+        snapshots_pause(s, now_ms);
+    } else {
+        m->retry_at_ms = now_ms + (pause_ms < SNAPSHOT_RETRY_MS_MAX ? pause_ms : SNAPSHOT_RETRY_MS_MAX);
+    }
+    m->failures++;
+    s->stats.failed++;
+    snapshots_ask(s, group);
+}
+
 void snapshots_have_room(struct snapshots *s)
 {
     s->retry_ms = 0;
@@ -387,20 +403,26 @@ static bool snapshots_shrinks(const struct snapshots *s, struct replica *r)
     return bytes < s->node->health.files_free && bytes < s->marked[replica_shard(r)].words.bytes / 2;
 }
 
-static bool snapshots_try(struct snapshots *s, uint32_t group, uint32_t pace, uint64_t now_ms)
+/* Does nothing stand in the way of one of that group? Whether there is anything new is another question. */
+static bool snapshots_may_take(const struct snapshots *s, uint32_t group, uint64_t now_ms)
 {
     struct replica *r = node_replica(s->node, group);
-    return r != NULL && !replica_in_doubt(r) && !fetch_has(&s->fetch, group) &&
-           (node_disk_lets_snapshot(s->node, r) || snapshots_shrinks(s, r)) && take_begin(s, r, pace, now_ms);
+    return r != NULL && now_ms >= s->marked[group].retry_at_ms && !replica_in_doubt(r) &&
+           !fetch_has(&s->fetch, group) && (node_disk_lets_snapshot(s->node, r) || snapshots_shrinks(s, r));
+}
+
+static bool snapshots_try(struct snapshots *s, uint32_t group, uint32_t pace, uint64_t now_ms)
+{
+    return snapshots_may_take(s, group, now_ms) && take_begin(s, node_replica(s->node, group), pace, now_ms);
 }
 
 /* Of those that were asked for, the first that has something to take; with many, as many as there is room
- * for. One whose group has another under way stays asked for. */
+ * for. One whose group has another under way, or pauses, stays asked for. */
 static void snapshots_take_asked(struct snapshots *s, bool many, uint64_t now_ms)
 {
     for (uint32_t group = 0; group < s->groups && s->asked_n > 0; group++) {
         uint32_t pace = s->asked[group];
-        if (pace == 0 || take_has(s, group)) {
+        if (pace == 0 || take_has(s, group) || now_ms < s->marked[group].retry_at_ms) {
             continue;
         }
         if (many ? !take_has_room(s) : !take_is_idle(s)) {
@@ -525,6 +547,14 @@ static bool snapshots_start_is_short(const struct snapshots *s, const struct sea
     return n->memory + n->shed + bytes >= n->memory_max && n->shed > n->memory / SNAPSHOT_LOG_SHARE;
 }
 
+/* Can there be a snapshot of that seat now? A log that cannot go is no reason to leave the others. */
+static bool snapshots_frees_some(const struct snapshots *s, const struct seat *seat, uint64_t now_ms)
+{
+    struct group_snapshot snapshot;
+    return snapshots_may_take(s, seat->shard, now_ms) &&
+           group_may_snapshot(replica_group(seat->replica), &snapshot);
+}
+
 /* The journal compresses what lies in memory as it is: entries that compress well would fill the memory, now
  * or at the next start, long before they fill what the journal may hold. */
 static void snapshots_take_longest(struct snapshots *s, uint64_t now_ms)
@@ -539,9 +569,11 @@ static void snapshots_take_longest(struct snapshots *s, uint64_t now_ms)
     }
     for (uint32_t i = 0; i < n->seat_count; i++) {
         uint64_t bytes = snapshots_replay_bytes(s, &n->seats[i]);
-        longest = bytes > length ? &n->seats[i] : longest;
-        length = bytes > length ? bytes : length;
-        sum += bytes;
+        if (snapshots_frees_some(s, &n->seats[i], now_ms)) {
+            longest = bytes > length ? &n->seats[i] : longest;
+            length = bytes > length ? bytes : length;
+            sum += bytes;
+        }
     }
     if (longest == NULL || (sum < 2 * most && serve_has(s, longest->shard, now_ms))) {
         return;
@@ -553,12 +585,11 @@ static void snapshots_take_longest(struct snapshots *s, uint64_t now_ms)
 }
 
 /* Of that seat: can there be a snapshot, and would it free much for what it costs? */
-static bool snapshots_frees_much(const struct snapshots *s, const struct seat *seat)
+static bool snapshots_frees_much(const struct snapshots *s, const struct seat *seat, uint64_t now_ms)
 {
-    struct group_snapshot snapshot;
     struct state *state = seat->replica == NULL ? NULL : replica_state(seat->replica);
     return state != NULL && snapshots_log_bytes(s, seat) > state_bytes(state) / SNAPSHOT_LOG_SHARE &&
-           group_may_snapshot(replica_group(seat->replica), &snapshot);
+           snapshots_frees_some(s, seat, now_ms);
 }
 
 /* The memory is nearly full. What the journal may hold back does not matter then: else the log could fill a
@@ -579,7 +610,7 @@ static void snapshots_make_room(struct snapshots *s, uint64_t now_ms)
     }
     for (uint32_t i = 0; i < n->seat_count; i++) {
         const struct seat *seat = &n->seats[i];
-        if (snapshots_frees_much(s, seat) && !serve_has(s, seat->shard, now_ms) &&
+        if (snapshots_frees_much(s, seat, now_ms) && !serve_has(s, seat->shard, now_ms) &&
             (longest == NULL || snapshots_log_bytes(s, seat) > snapshots_log_bytes(s, longest))) {
             longest = seat;
         }
@@ -608,12 +639,8 @@ static void snapshots_shrink(struct snapshots *s, uint64_t now_ms)
 static void snapshots_look(struct snapshots *s, uint64_t now_ms)
 {
     snapshots_shrink(s, now_ms);
-    if (!take_is_idle(s)) {
-        return;
-    }
-    if (s->asked_n > 0) {
-        snapshots_take_asked(s, false, now_ms);
-    } else {
+    snapshots_take_asked(s, false, now_ms);
+    if (take_is_idle(s)) {
         snapshots_take_pinning(s, now_ms);
     }
     if (take_is_idle(s)) {

@@ -26,7 +26,8 @@ struct snapshot_marked {
     bool suspect;            /* it could not be read, or was asked for again: it may be written once more */
     uint64_t outgrew;        /* so many bytes of the next one did not fit on the disk; 0: they did, */
     uint64_t outgrew_memory; /* and image_memory() was this */
-    uint32_t failures;       /* of attempts at the next one */
+    uint32_t failures;       /* of attempts at the next one, */
+    uint64_t retry_at_ms;    /* and there is no other before */
 };
 
 /* When a file of a group was last suspect, so that a disk that gives nothing back or a client that lies does
@@ -215,6 +216,9 @@ void snapshots_bury(struct snapshots *s, struct image *image);
 /* The mark of that file, of what r applied, is durable: it is the group's one now, the one before goes, and
  * the journal lets go of the log that it stands for. */
 void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapshot_marked *file);
+
+/* A snapshot of that group could not be written: it is asked for again, after a pause. */
+void snapshots_failed(struct snapshots *s, uint32_t group, dkv_err err, uint64_t now_ms);
 
 /* NULL: that file is not its group's one. */
 struct snapshot_marked *snapshots_marked(const struct snapshots *s, const struct snapfile_id *id);

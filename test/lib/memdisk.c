@@ -21,7 +21,8 @@ struct memdisk {
     bool call_fails; /* likewise of the calls that memdisk_fail_call() names */
     unsigned call_fail_after;
     dkv_err call_err;
-    uint64_t limit; /* bytes of all files */
+    uint64_t limit;      /* bytes of all files */
+    uint64_t file_limit; /* of one */
 };
 
 struct memdisk_file {
@@ -165,6 +166,7 @@ struct memdisk *memdisk_new(void)
     if (d != NULL) {
         d->disk.ops = &memdisk_ops;
         d->limit = UINT64_MAX;
+        d->file_limit = UINT64_MAX;
         list_init(&d->files);
         list_init(&d->pending);
     }
@@ -198,6 +200,7 @@ struct memdisk *memdisk_clone(const struct memdisk *d)
         return NULL;
     }
     copy->limit = d->limit;
+    copy->file_limit = d->file_limit;
     for (struct link *l = d->files.next; l != &d->files; l = l->next) {
         const struct memdisk_file *f = CONTAINER(l, struct memdisk_file, link);
         struct memdisk_file *twin = memdisk_add(copy, f->name);
@@ -353,6 +356,9 @@ static dkv_err memdisk_append_file(struct disk_file *file, struct slice data)
     dkv_err err = memdisk_call_error(h->disk);
     if (err == DKV_OK && !memdisk_has_room(h->disk, data.len)) {
         err = DKV_NO_SPACE;
+    }
+    if (err == DKV_OK && h->of->visible.len + data.len > h->disk->file_limit) {
+        err = DKV_IO;
     }
     struct slice taken = err == DKV_OK ? data : slice_of(data.data, data.len / 2);
     memdisk_append(&h->of->visible, taken);
@@ -656,6 +662,11 @@ void memdisk_fail_call(struct memdisk *d, unsigned n, dkv_err err)
 void memdisk_limit(struct memdisk *d, uint64_t bytes)
 {
     d->limit = bytes;
+}
+
+void memdisk_limit_file(struct memdisk *d, uint64_t bytes)
+{
+    d->file_limit = bytes;
 }
 
 static struct memdisk_file *memdisk_must_find(const struct memdisk *d, const char *name)

@@ -52,6 +52,9 @@ void memdisk_fail_call(struct memdisk *d, unsigned n, dkv_err err);
  * not fit do nothing. That is also the size of the disk that space() tells of. UINT64_MAX: no limit. */
 void memdisk_limit(struct memdisk *d, uint64_t bytes);
 
+/* From now on an append that would make its file longer fails with DKV_IO. UINT64_MAX: no limit. */
+void memdisk_limit_file(struct memdisk *d, uint64_t bytes);
+
 /* From now on every read fails with err; DKV_OK: no more. */
 void memdisk_fail_reads(struct memdisk *d, dkv_err err);
 

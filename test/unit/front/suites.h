@@ -32,6 +32,7 @@ Suite *lives_suite(void);
 Suite *sessions_suite(void);
 Suite *snapshots_suite(void);
 Suite *steady_suite(void);
+Suite *apart_suite(void);
 Suite *watch_suite(void);
 Suite *watch_load_suite(void);
 

@@ -1,0 +1,93 @@
+/* test_apart.c - the trouble of one shard is not that of the others on its node, in virtual time. */
+#include "base/log.h"
+#include "base/rng.h"
+#include "shard/node_internal.h"
+#include "shard/snapshots_internal.h"
+#include "unit/front/ask.h"
+#include "unit/front/suites.h"
+
+#include <stdio.h>
+
+#define TROUBLED    1u
+#define OTHER       2u
+#define VALUE_BYTES (16u << 10)
+#define FILE_BYTES  (UINT64_C(160) * VALUE_BYTES) /* a snapshot has the last values among its events, too */
+
+static struct world *world;
+
+static void teardown(void)
+{
+    world_free(world);
+}
+
+/* So many puts of values that do not compress, spread over so many keys of that shard. */
+static void put_into(uint32_t shard, unsigned keys, unsigned puts)
+{
+    static uint64_t noise[VALUE_BYTES / 8];
+    char key[32];
+    char tag[16];
+    struct asked a;
+    for (unsigned i = 0; i < puts; i++) {
+        for (size_t k = 0; k < sizeof noise / sizeof noise[0]; k++) {
+            noise[k] = rng_next(&world->rng);
+        }
+        snprintf(key, sizeof key, "{%s}%u", key_in(world, shard, tag), i % keys);
+        struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(noise, sizeof noise)};
+        ask(world, 1, &p, &a);
+        ck_assert_int_eq(a.reply.err, DKV_OK);
+    }
+}
+
+static uint64_t snapshot_of(uint32_t shard)
+{
+    return replica_status(world_replica(world, 1, shard))->snapshot;
+}
+
+/* One node. The troubled shard has the longer log, and its snapshots are larger than a file may be. */
+static void begin_failing(void)
+{
+    log_set_level(LOG_ERROR);
+    world = running_large(1, 2);
+    memdisk_limit_file(world->hosts[1].files, FILE_BYTES);
+    put_into(TROUBLED, 16, 200);
+    put_into(OTHER, 1, 100);
+    node_snapshot_now(world->hosts[1].node, TROUBLED);
+    pass_ms(world, 40000);
+    ck_assert_uint_ge(snapshots_stats(world->hosts[1].node->snapshots)->failed, SNAPSHOT_FAILURES_ILL);
+    ck_assert_uint_eq(snapshot_of(OTHER), 0);
+}
+
+START_TEST(a_snapshot_that_is_asked_for_is_taken_while_those_of_another_shard_keep_failing)
+{
+    begin_failing();
+    node_snapshot_now(world->hosts[1].node, OTHER);
+    pass_ms(world, 1000);
+    ck_assert_uint_gt(snapshot_of(OTHER), 0);
+    ck_assert_uint_le(snapshots_stats(world->hosts[1].node->snapshots)->failed, 6); /* after 1, 2, 4... s */
+    memdisk_limit_file(world->hosts[1].files, UINT64_MAX);
+    pass_ms(world, SNAPSHOT_RETRY_MS_MAX);
+    ck_assert_uint_gt(snapshot_of(TROUBLED), 0);
+}
+END_TEST
+
+START_TEST(a_full_memory_is_relieved_by_the_log_that_can_go_not_by_the_longest)
+{
+    begin_failing();
+    struct node *n = world->hosts[1].node;
+    node_limit_memory(n, node_memory(n));
+    pass_ms(world, 1000);
+    ck_assert_uint_gt(snapshot_of(OTHER), 0);
+}
+END_TEST
+
+Suite *apart_suite(void)
+{
+    Suite *s = suite_create("apart");
+    TCase *t = tcase_create("apart");
+    tcase_set_timeout(t, 60);
+    tcase_add_checked_fixture(t, NULL, teardown);
+    tcase_add_test(t, a_snapshot_that_is_asked_for_is_taken_while_those_of_another_shard_keep_failing);
+    tcase_add_test(t, a_full_memory_is_relieved_by_the_log_that_can_go_not_by_the_longest);
+    suite_add_tcase(s, t);
+    return s;
+}
