@@ -4,7 +4,8 @@
  *   2. clients work on it and write down what they see (chaos/load.h);
  *   3. one fault after the other, from the schedule or as stdin tells; each with the longest time for which
  *      any shard took no writes;
- *   4. all is healed: within half a minute every shard takes writes again, or it is stuck;
+ *   4. all is healed: within half a minute every shard takes writes again, or it is stuck; within another one
+ *      every replica keeps up with them. The clients go on meanwhile: at rest catching up is easy;
  *   5. the load ends and every key is read back; the replicas' states are compared by the cluster itself
  *      (dkvd's --drift-check); the history is judged.
  *
@@ -33,6 +34,7 @@
 #define CHAOS_EQUAL_US  30000000u /* for replicas to be compared after the last write */
 #define CHAOS_OTHERS_US 10000000u /* the same of a cluster that may do so every five minutes */
 #define CHAOS_LOOK_US   100000u   /* from one look at the states to the next */
+#define CHAOS_BEHIND_US 500000u   /* a replica keeps up if it has what was committed so long ago */
 #define CHAOS_LINE_MAX  4096u
 #define CHAOS_STATUS_MS 2500u
 #define CHAOS_SIGNALS   3u
@@ -239,6 +241,29 @@ static void course_close(struct course *o)
 
 /* ---- healing and judging ------------------------------------------------------------------------------ */
 
+/* Clients work, and Ctrl-C is heard. */
+static void course_wait(struct course *o, uint64_t until_us)
+{
+    while (session_now_us() < until_us) {
+        uv_run(&o->loop, UV_RUN_ONCE);
+    }
+}
+
+bool chaos_needs_all(const struct chaos *c)
+{
+    return c->nodes.own || c->must_compare;
+}
+
+/* The status of all shards; false: there is none. s points into keep; both are to be ended in any case. */
+static bool chaos_ask_status(const struct chaos *c, struct status_view *s, struct buf *keep)
+{
+    struct client_config config = {
+        .endpoints = c->endpoints, .endpoint_count = c->endpoint_count, .timeout_ms = CHAOS_STATUS_MS};
+    struct reply rep;
+    return client_call_wait(&config, &(struct request){.op = OP_STATUS}, &rep, keep) == DKV_OK &&
+           status_view_read(s, &rep) == DKV_OK && s->count == load_shards(c->load);
+}
+
 /* Every shard takes writes that began after all was healed. */
 static void course_heal_all(struct course *o)
 {
@@ -254,6 +279,50 @@ static void course_heal_all(struct course *o)
         chaos_say(c, "all is healed, and every shard takes writes %" PRIu64 " ms later",
                   (session_now_us() - begin) / 1000);
     }
+}
+
+/* Is each of its replicas a voter that has the log up to there? */
+static bool chaos_all_have(const struct shard_view *v, uint64_t index)
+{
+    size_t have = 0;
+    for (size_t i = 0; i < v->member_count; i++) {
+        have += slice_eq(v->members[i].role, slice_str("voter")) && v->members[i].match >= index;
+    }
+    return have == v->replica_count;
+}
+
+/* One look: does every replica have what its shard had committed at the look before? commits: those indexes,
+ * 0 if not known; they become the present ones. */
+static bool chaos_look_at_logs(const struct chaos *c, uint64_t commits[SHARDS_MAX])
+{
+    struct buf keep = {0};
+    struct status_view s = {0};
+    bool told = chaos_ask_status(c, &s, &keep) && s.count <= SHARDS_MAX;
+    bool good = told;
+    for (uint32_t i = 0; i < SHARDS_MAX; i++) {
+        struct shard_view v;
+        bool led = told && i < s.count && status_view_at(&s, i, &v) && v.leads;
+        good = good && (i >= s.count || (led && commits[i] > 0 && chaos_all_have(&v, commits[i])));
+        commits[i] = led ? v.commit : 0;
+    }
+    status_view_fini(&s);
+    buf_fini(&keep);
+    return good;
+}
+
+static void course_catch_up(struct course *o)
+{
+    struct chaos *c = o->chaos;
+    uint64_t commits[SHARDS_MAX] = {0};
+    uint64_t begin = session_now_us();
+    while (!chaos_look_at_logs(c, commits)) {
+        c->behind = session_now_us() >= begin + CHAOS_ALIVE_US;
+        if (c->behind || c->nodes.lost.len > 0) {
+            return;
+        }
+        course_wait(o, session_now_us() + CHAOS_BEHIND_US);
+    }
+    chaos_say(c, "every replica keeps up with them after %" PRIu64 " ms", (session_now_us() - begin) / 1000);
 }
 
 static void course_on_load_ended(void *ctx)
@@ -283,14 +352,10 @@ static enum chaos_states chaos_look_at_shard(const struct chaos *c, const struct
 
 static enum chaos_states chaos_look_at_states(const struct chaos *c)
 {
-    struct client_config config = {
-        .endpoints = c->endpoints, .endpoint_count = c->endpoint_count, .timeout_ms = CHAOS_STATUS_MS};
-    struct reply rep;
     struct buf keep = {0};
     struct shard_view v;
     struct status_view s = {0};
-    bool good = client_call_wait(&config, &(struct request){.op = OP_STATUS}, &rep, &keep) == DKV_OK &&
-                status_view_read(&s, &rep) == DKV_OK && s.count == load_shards(c->load);
+    bool good = chaos_ask_status(c, &s, &keep);
     enum chaos_states states = good ? STATES_EQUAL : STATES_UNKNOWN;
     for (uint32_t i = 0; good && i < s.count && states != STATES_DIFFER; i++) {
         enum chaos_states one = status_view_at(&s, i, &v) ? chaos_look_at_shard(c, &v) : STATES_UNKNOWN;
@@ -305,15 +370,15 @@ static enum chaos_states chaos_look_at_states(const struct chaos *c)
 static void course_compare(struct course *o)
 {
     struct chaos *c = o->chaos;
-    uint64_t wait_us = c->nodes.own || c->must_compare ? CHAOS_EQUAL_US : CHAOS_OTHERS_US;
+    uint64_t wait_us = chaos_needs_all(c) ? CHAOS_EQUAL_US : CHAOS_OTHERS_US;
     uint64_t end = session_now_us() + wait_us;
     chaos_say(c, "waiting up to %" PRIu64 " s for the replicas to compare their states", wait_us / 1000000);
     c->states = STATES_UNKNOWN;
     while (c->states == STATES_UNKNOWN && session_now_us() < end) {
         uint64_t next = session_now_us() + CHAOS_LOOK_US;
         c->states = chaos_look_at_states(c);
-        while (c->states == STATES_UNKNOWN && session_now_us() < next) {
-            uv_run(&o->loop, UV_RUN_ONCE); /* Ctrl-C is heard there */
+        if (c->states == STATES_UNKNOWN) {
+            course_wait(o, next);
         }
     }
 }
@@ -375,6 +440,9 @@ static void course_run(struct course *o)
         uv_run(&o->loop, UV_RUN_ONCE);
     }
     course_heal_all(o);
+    if (!c->stuck && chaos_needs_all(c)) {
+        course_catch_up(o);
+    }
     course_end_load(o);
     if (!c->nodes.own && load_sweep(c->load) != DKV_OK) {
         out_error("chaos: its keys could not be deleted");

@@ -77,7 +77,7 @@ struct chaos {
     uint64_t shards_wanted;
     const char *cluster_dir; /* --dir; NULL: none */
     const char *out_dir;     /* where the folders of runs are */
-    bool must_compare;       /* also in a cluster of somebody else: replicas that were not compared are bad */
+    bool must_compare;       /* chaos_needs_all(), also in a cluster of somebody else */
 
     char dir[PATH_MAX]; /* of this run */
     bool told;          /* faults come by stdin */
@@ -93,6 +93,7 @@ struct chaos {
 
     /* out */
     bool stuck;  /* some shard took no writes after all was healed */
+    bool behind; /* some replica did not catch up while clients wrote */
     bool untidy; /* a node did not end when it was told to */
     enum chaos_states states;
     int judgement;         /* exit code of judge_history() */
@@ -101,6 +102,9 @@ struct chaos {
 
 /* The whole: from a folder that is there to the verdict. Returns the exit code. */
 int chaos_run(struct chaos *c);
+
+/* Must every replica be seen to keep up, and to be equal? A cluster of somebody else may have a node down. */
+bool chaos_needs_all(const struct chaos *c);
 
 /* What went wrong on purpose so far, by time; the last one may go on. */
 size_t chaos_event_count(const struct chaos *c);

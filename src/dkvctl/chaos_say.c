@@ -181,13 +181,15 @@ static void chaos_blame(const struct chaos *c, struct buf *out)
     if (c->stuck) {
         buf_put_text(out, "a shard takes no writes although all is healed; ");
     }
+    if (c->behind) {
+        buf_put_text(out, "a replica does not catch up while clients write; ");
+    }
     if (load_unread(c->load) > 0) {
         buf_printf(out, "%" PRIu64 " keys cannot be read any more; ", load_unread(c->load));
     }
     if (c->states == STATES_DIFFER) {
         buf_put_text(out, "replicas have different states (dkvctl status); ");
-    } else if (c->states == STATES_UNKNOWN && (c->nodes.own || c->must_compare) && !c->stuck &&
-               c->nodes.lost.len == 0) {
+    } else if (c->states == STATES_UNKNOWN && chaos_needs_all(c) && !c->stuck && c->nodes.lost.len == 0) {
         buf_put_text(out, "replicas were not compared in time; ");
     }
     if (c->untidy) {

@@ -270,7 +270,7 @@ static int chaos_parse(struct chaos *c, struct arg_input *in)
          .text = &c->cluster_dir},
         {.name = "must-compare",
          .kind = ARG_SWITCH,
-         .help = "it is bad if the replicas are not compared at the end",
+         .help = "it is bad if not all replicas catch up and are compared at the end",
          .on = &c->must_compare},
         chaos_out_arg(c),
     };

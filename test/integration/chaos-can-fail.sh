@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one that acknowledges
-# writes too early, one that does not sync and one that starts with a damaged journal are each found out.
+# writes too early, one that catches up only at rest, one that does not sync and one that starts with a damaged journal are
+# each found out.
 # Long: it takes a minute.
 source "$(dirname "$0")/../lib/cluster.sh"
 chaos=$(cd "$(dirname "$0")/../../scripts/chaos" && pwd)
@@ -15,12 +16,23 @@ without() { # PROMISE CODE WORDS COMMAND...
     say "without $1: found out after $((SECONDS - begin)) s"
 }
 
+# It waits for half a minute, beside what follows.
+DKV_BROKEN=backlog "$BIN/dkvctl" chaos run --seconds 5 --seed 1 --faults kill --clients 1 --shards 1 --out "$DIR/backlog" \
+    >"$DIR/backlog.log" 2>&1 &
+backlog=$!
+OTHERS+=("$backlog")
+
 # This seed cuts off every node for longer than an election takes, twice as long at least: in a shorter time nobody writes
 # anything that a leader left alone could miss.
 without reads 9 'violation: ' "$BIN/dkvctl" chaos run --seconds 20 --seed 943 --faults partition --out "$DIR/reads"
 [[ $ERR == *"once more: dkvctl chaos replay --out $DIR/reads 943"* ]] || fail "it does not say how to repeat it: $ERR"
 without acks 9 'violation: ' "$chaos/kill-leader" 2
 without journal 1 'has flipped' "$chaos/bit-flip" 100
+code=0
+wait "$backlog" || code=$?
+[[ $code == 9 && $(<"$DIR/backlog.log") == *'BAD: a replica does not catch up while clients write'* ]] ||
+    fail "without backlog it says ($code): $(<"$DIR/backlog.log")"
+say "without backlog: found out"
 [[ $(id -u) == 0 ]] || { say "NOT SHOWN: a power cut needs root" && exit 0; }
 
 # What is lost is what the kernel happens not to have written yet: writes, or so much that a node cannot go on.

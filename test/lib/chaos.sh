@@ -7,7 +7,7 @@
 #   hurt NAME [WORDS]     from now on what goes wrong is called so: before it is done
 #   healed                and from now on it is over
 #   chaos_end             every shard takes writes again, nothing acknowledged is missing, no promise was broken, all
-#                         replicas are equal; then the nodes end. Exit 9 if not
+#                         replicas catch up and are equal; then the nodes end. Exit 9 if not
 #
 # Variables: COUNT, how often; BIN as in cluster.sh.
 # shellcheck shell=bash disable=SC2034,SC2154  # variables are for the scripts that source this

@@ -4,12 +4,14 @@
  *   reads    every replica answers every read from what it has, and asks nobody; it says that they are stale,
  *            which is no excuse
  *   acks     a leader acknowledges puts when it has proposed them, not when they are committed
+ *   backlog  a node that was started again takes no entries until the writes pause
  *   syncs    nothing is synced to the disk
  *   journal  what stands behind the first damage in the journal is taken for never written
  *
  * The calls that matter are wrapped by the linker (-Wl,--wrap, local.mk), so that nothing of this is in dkvd.
  */
 #include "front/promise.h"
+#include "shard/node_internal.h"
 #include "shard/replica_internal.h"
 #include "wal/batch.h"
 
@@ -30,6 +32,8 @@ void __real_promise_make(struct router_call *call, struct replica *replica, enum
 void __wrap_promise_make(struct router_call *call, struct replica *replica, enum consistency given);
 void __real_replica_drain(struct replica *r, uint64_t now_ms);
 void __wrap_replica_drain(struct replica *r, uint64_t now_ms);
+void __real_node_disk_admit(const struct node *n, const struct replica *r, struct message *m);
+void __wrap_node_disk_admit(const struct node *n, const struct replica *r, struct message *m);
 int __real_fdatasync(int fd);
 int __wrap_fdatasync(int fd);
 int __real_fsync(int fd);
@@ -73,6 +77,20 @@ void __wrap_replica_drain(struct replica *r, uint64_t now_ms)
         }
     }
     __real_replica_drain(r, now_ms);
+}
+
+void __wrap_node_disk_admit(const struct node *n, const struct replica *r, struct message *m)
+{
+    static uint64_t commits[SHARDS_MAX + 1];
+    static uint64_t busy_ms;
+    if (broken("backlog") && m->kind == MESSAGE_APPEND && !journal_is_new(n->journal)) {
+        busy_ms = m->append.commit > commits[m->group] ? node_now(n) : busy_ms;
+        commits[m->group] = m->append.commit;
+        if (node_now(n) < busy_ms + n->config.election_ms / 2) {
+            message_drop_entries(m);
+        }
+    }
+    __real_node_disk_admit(n, r, m);
 }
 
 int __wrap_fdatasync(int fd)
