@@ -29,15 +29,16 @@
 #include <unistd.h>
 #include <uv.h>
 
-#define CHAOS_TURN_MS   10u
-#define CHAOS_ALIVE_US  30000000u /* for every shard to take writes again after all was healed */
-#define CHAOS_EQUAL_US  30000000u /* for replicas to be compared after the last write */
-#define CHAOS_OTHERS_US 10000000u /* the same of a cluster that may do so every five minutes */
-#define CHAOS_LOOK_US   100000u   /* from one look at the states to the next */
-#define CHAOS_BEHIND_US 500000u   /* a replica keeps up if it has what was committed so long ago */
-#define CHAOS_LINE_MAX  4096u
-#define CHAOS_STATUS_MS 2500u
-#define CHAOS_SIGNALS   3u
+#define CHAOS_TURN_MS    10u
+#define CHAOS_ALIVE_US   30000000u /* for every shard to take writes again after all was healed */
+#define CHAOS_EQUAL_US   30000000u /* for replicas to be compared after the last write */
+#define CHAOS_OTHERS_US  10000000u /* the same of a cluster that may do so every five minutes */
+#define CHAOS_LOOK_US    100000u   /* from one look at the states to the next */
+#define CHAOS_BEHIND_US  250000u   /* a replica keeps up if it has what was committed so long ago, */
+#define CHAOS_GOOD_LOOKS 3u        /* so many times in a row */
+#define CHAOS_LINE_MAX   4096u
+#define CHAOS_STATUS_MS  2500u
+#define CHAOS_SIGNALS    3u
 
 /* The loop of a run. */
 struct course {
@@ -281,48 +282,67 @@ static void course_heal_all(struct course *o)
     }
 }
 
-/* Is each of its replicas a voter that has the log up to there? */
-static bool chaos_all_have(const struct shard_view *v, uint64_t index)
+/* Is it led, and each of its replicas a voter that has the log up to index? If not, why says who is not. */
+static bool chaos_look_at_log(const struct shard_view *v, uint64_t index, char why[CHAOS_WHY_MAX])
 {
-    size_t have = 0;
-    for (size_t i = 0; i < v->member_count; i++) {
-        have += slice_eq(v->members[i].role, slice_str("voter")) && v->members[i].match >= index;
+    if (!v->leads || v->member_count != v->replica_count) {
+        snprintf(why, CHAOS_WHY_MAX, "shard %" PRIu64 " lacks a leader or a member", v->id);
+        return false;
     }
-    return have == v->replica_count;
+    for (size_t i = 0; i < v->member_count; i++) {
+        const struct shard_member *m = &v->members[i];
+        if (!slice_eq(m->role, slice_str("voter")) || m->match < index) {
+            snprintf(why, CHAOS_WHY_MAX,
+                     "shard %" PRIu64 " at %.*s, a %.*s, has %" PRIu64 " of %" PRIu64 " entries", v->id,
+                     (int)m->node.len, m->node.len > 0 ? (const char *)m->node.data : "", (int)m->role.len,
+                     (const char *)m->role.data, m->match, v->commit);
+            return false;
+        }
+    }
+    return true;
 }
 
-/* One look: does every replica have what its shard had committed at the look before? commits: those indexes,
- * 0 if not known; they become the present ones. */
-static bool chaos_look_at_logs(const struct chaos *c, uint64_t commits[SHARDS_MAX])
+/* One look: has every replica what its shard had committed at the look before? commits: those indexes, by
+ * shard; they become the present ones. */
+static bool chaos_look_at_logs(const struct chaos *c, uint64_t commits[SHARDS_MAX + 1],
+                               char why[CHAOS_WHY_MAX])
 {
     struct buf keep = {0};
     struct status_view s = {0};
-    bool told = chaos_ask_status(c, &s, &keep) && s.count <= SHARDS_MAX;
+    bool told = chaos_ask_status(c, &s, &keep);
     bool good = told;
-    for (uint32_t i = 0; i < SHARDS_MAX; i++) {
-        struct shard_view v;
-        bool led = told && i < s.count && status_view_at(&s, i, &v) && v.leads;
-        good = good && (i >= s.count || (led && commits[i] > 0 && chaos_all_have(&v, commits[i])));
-        commits[i] = led ? v.commit : 0;
+    snprintf(why, CHAOS_WHY_MAX, "there is no status");
+    for (uint32_t i = 0; told && i <= s.count && i <= SHARDS_MAX; i++) {
+        struct shard_view v = {0};
+        bool found = i == 0 ? status_view_meta(&s, &v) : status_view_at(&s, i - 1, &v);
+        good = good && found && chaos_look_at_log(&v, commits[i], why);
+        commits[i] = v.commit > commits[i] ? v.commit : commits[i];
     }
     status_view_fini(&s);
     buf_fini(&keep);
     return good;
 }
 
+/* One good look is not enough: clients stand still while a status is asked for, and on a busy machine. */
 static void course_catch_up(struct course *o)
 {
     struct chaos *c = o->chaos;
-    uint64_t commits[SHARDS_MAX] = {0};
+    uint64_t commits[SHARDS_MAX + 1] = {0};
+    char why[CHAOS_WHY_MAX];
     uint64_t begin = session_now_us();
-    while (!chaos_look_at_logs(c, commits)) {
-        c->behind = session_now_us() >= begin + CHAOS_ALIVE_US;
-        if (c->behind || c->nodes.lost.len > 0) {
+    (void)chaos_look_at_logs(c, commits, why); /* there is none before it */
+    for (unsigned good = 0; good < CHAOS_GOOD_LOOKS;) {
+        course_wait(o, session_now_us() + CHAOS_BEHIND_US);
+        good = chaos_look_at_logs(c, commits, why) ? good + 1 : 0;
+        if (c->nodes.lost.len > 0) {
             return;
         }
-        course_wait(o, session_now_us() + CHAOS_BEHIND_US);
+        if (good == 0 && session_now_us() >= begin + CHAOS_ALIVE_US) {
+            memcpy(c->behind, why, sizeof why);
+            return;
+        }
     }
-    chaos_say(c, "every replica keeps up with them after %" PRIu64 " ms", (session_now_us() - begin) / 1000);
+    chaos_say(c, "every replica keeps up with them");
 }
 
 static void course_on_load_ended(void *ctx)

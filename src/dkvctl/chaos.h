@@ -52,6 +52,7 @@ bool chaos_nodes_end(struct chaos_nodes *n);
 /* ---- the run ------------------------------------------------------------------------------------------ */
 
 #define CHAOS_NAME_MAX 64u
+#define CHAOS_WHY_MAX  192u
 
 /* A fault that was, or is: of the schedule, or told on stdin. */
 struct chaos_event {
@@ -92,9 +93,9 @@ struct chaos {
     unsigned interrupts; /* SIGINT, SIGTERM, SIGHUP so far */
 
     /* out */
-    bool stuck;  /* some shard took no writes after all was healed */
-    bool behind; /* some replica did not catch up while clients wrote */
-    bool untidy; /* a node did not end when it was told to */
+    bool stuck;                 /* some shard took no writes after all was healed */
+    char behind[CHAOS_WHY_MAX]; /* which replica did not catch up while clients wrote; empty: all did */
+    bool untidy;                /* a node did not end when it was told to */
     enum chaos_states states;
     int judgement;         /* exit code of judge_history() */
     struct json *document; /* what it says; NULL: it was printed */

@@ -181,8 +181,8 @@ static void chaos_blame(const struct chaos *c, struct buf *out)
     if (c->stuck) {
         buf_put_text(out, "a shard takes no writes although all is healed; ");
     }
-    if (c->behind) {
-        buf_put_text(out, "a replica does not catch up while clients write; ");
+    if (c->behind[0] != '\0') {
+        buf_printf(out, "not all replicas catch up while clients write: %s; ", c->behind);
     }
     if (load_unread(c->load) > 0) {
         buf_printf(out, "%" PRIu64 " keys cannot be read any more; ", load_unread(c->load));

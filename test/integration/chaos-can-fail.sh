@@ -30,7 +30,7 @@ without acks 9 'violation: ' "$chaos/kill-leader" 2
 without journal 1 'has flipped' "$chaos/bit-flip" 100
 code=0
 wait "$backlog" || code=$?
-[[ $code == 9 && $(<"$DIR/backlog.log") == *'BAD: a replica does not catch up while clients write'* ]] ||
+[[ $code == 9 && $(<"$DIR/backlog.log") == *'BAD: not all replicas catch up while clients write: shard 1 at n1,'* ]] ||
     fail "without backlog it says ($code): $(<"$DIR/backlog.log")"
 say "without backlog: found out"
 [[ $(id -u) == 0 ]] || { say "NOT SHOWN: a power cut needs root" && exit 0; }

@@ -83,7 +83,8 @@ void __wrap_node_disk_admit(const struct node *n, const struct replica *r, struc
 {
     static uint64_t commits[SHARDS_MAX + 1];
     static uint64_t busy_ms;
-    if (broken("backlog") && m->kind == MESSAGE_APPEND && !journal_is_new(n->journal)) {
+    if (broken("backlog") && m->kind == MESSAGE_APPEND && m->group != META_GROUP &&
+        !journal_is_new(n->journal)) {
         busy_ms = m->append.commit > commits[m->group] ? node_now(n) : busy_ms;
         commits[m->group] = m->append.commit;
         if (node_now(n) < busy_ms + n->config.election_ms / 2) {
