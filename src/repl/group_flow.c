@@ -79,7 +79,11 @@ void group_note_heard(struct group *g, const struct message *m)
     bool rejects = m->append_result.rejected != 0;
     bool known = rejects && core_match(g->core, m->from, &match);
     bool stale = known && m->append_result.rejected <= match; /* nothing will be sent again for it (G5) */
-    peer->rejected = rejects ? peer->rejected || !stale : peer->rejected && flow_is_no_news(g, peer, m);
+    if (rejects && !stale) {
+        peer->rejected = true;
+    } else if (!rejects && peer->rejected) {
+        peer->rejected = flow_is_no_news(g, peer, m);
+    }
     /* The later parts of a backlog are rejected, too: they neither count nor end the count. */
     bool counts = known && m->term == g->term && match > 0;
     peer->denials = counts ? peer->denials + flow_denies(m, match) : 0;
