@@ -103,13 +103,12 @@ void node_balance_leaders(struct node *n)
 
 /* ---- handing over -------------------------------------------------------------------------------------- */
 
-/* Does that replica answer, and is it so close that no write waits long for it to lead? */
-static bool balance_is_close(struct replica *r, uint64_t heir)
+bool balance_is_close(struct replica *r, uint64_t heir, uint64_t entries)
 {
     uint64_t match = 0;
     const struct group *g = replica_group(r);
     return group_is_in_step(g, heir) && group_match(g, heir, &match) &&
-           match + BALANCE_CLOSE >= replica_status(r)->commit;
+           match + entries >= replica_status(r)->commit;
 }
 
 /* The voter with the most of the log among those whose node is up; 0: there is none. One that died when the
@@ -132,7 +131,7 @@ static uint64_t balance_heir(const struct node *n, struct replica *r)
             continue;
         }
         uint64_t worth = node_disk_is_full_at(n, there->node) ? match : match + BALANCE_CLOSE;
-        worth += balance_is_close(r, m->id) ? UINT64_MAX / 2 : 0;
+        worth += balance_is_close(r, m->id, BALANCE_CLOSE) ? UINT64_MAX / 2 : 0;
         if (best == 0 || worth > best_worth) {
             best = m->id;
             best_worth = worth;
@@ -161,7 +160,7 @@ dkv_err node_transfer(struct node *n, uint32_t shard, uint32_t to)
     if (to != 0 && heir == NULL) {
         return DKV_NOT_FOUND;
     }
-    if (heir != NULL && (!node_is_up(n, to) || !balance_is_close(seat->replica, heir->id))) {
+    if (heir != NULL && (!node_is_up(n, to) || !balance_is_close(seat->replica, heir->id, BALANCE_CLOSE))) {
         return DKV_UNAVAILABLE;
     }
     if (heir != NULL && node_disk_is_full_at(n, to)) {

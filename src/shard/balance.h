@@ -48,6 +48,9 @@ struct claim {
 /* The leader of the shard in that seat may be another one. */
 void balance_role(struct node *n, struct seat *seat);
 
+/* Does that replica answer its leader r, and lack no more than so many committed entries? */
+bool balance_is_close(struct replica *r, uint64_t heir, uint64_t entries);
+
 /* Hand the leadership of that replica to the voter with the most of the log whose node is up, and which is
  * close if any is. DKV_UNAVAILABLE: there is none, or this one does not lead. */
 dkv_err balance_hand_over(struct node *n, struct replica *r, uint64_t now_ms);

@@ -307,11 +307,9 @@ static uint64_t disk_heir(struct node *n, const struct seat *seat, uint64_t now_
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct map_replica *r = &shard->replicas[(i + seat->shard) % shard->replica_count];
         const struct member *m = members_find(&members, r->id);
-        uint64_t match = 0;
         if (m != NULL && m->role == MEMBER_VOTER && r->node != n->config.self &&
-            node_disk_is_well_at(n, r->node, now_ms) && group_is_in_step(group, r->id) &&
-            group_match(group, r->id, &match) &&
-            match + RECONCILE_CLOSE >= replica_status(seat->replica)->commit) {
+            node_disk_is_well_at(n, r->node, now_ms) &&
+            balance_is_close(seat->replica, r->id, RECONCILE_CLOSE)) {
             return r->id;
         }
     }
