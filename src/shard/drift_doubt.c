@@ -13,8 +13,8 @@
  * What can go wrong: (1 to 6) the process ends: the note stands, 2 to 7 follow after the start; (2) nobody
  * else can lead: it stays, and neither reads nor writes are served, for what a write is answered is made of
  * the state; (3 to 5) no answer, no snapshot yet, a broken link: asked again every second; (5) the leader's
- * own offer comes, because this replica is far behind: it is installed the usual way and ends the doubt, too.
- */
+ * own offer comes, because this replica is far behind: it is installed the usual way and ends the doubt, too;
+ * (5) what is offered is ahead of what was applied here: asked again, until this replica has got there. */
 #include "base/deadline.h"
 #include "base/log.h"
 #include "shard/drift_internal.h"

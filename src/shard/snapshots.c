@@ -165,14 +165,20 @@ void snapshots_end_reuse(struct snapshots *s)
     }
 }
 
+/* Behind one of so many ms; 0: the first. */
+static uint64_t snapshots_next_pause(uint64_t ms)
+{
+    ms = ms == 0 ? SNAPSHOT_RETRY_MS : 2 * ms;
+    return ms < SNAPSHOT_RETRY_MS_MAX ? ms : SNAPSHOT_RETRY_MS_MAX;
+}
+
 void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 {
     snapshots_end_reuse(s); /* it may be room that was missing */
     if (s->retry_ms != 0 && now_ms < s->retry_at_ms) {
         return;
     }
-    s->retry_ms = s->retry_ms == 0 ? SNAPSHOT_RETRY_MS : s->retry_ms * 2;
-    s->retry_ms = s->retry_ms < SNAPSHOT_RETRY_MS_MAX ? s->retry_ms : SNAPSHOT_RETRY_MS_MAX;
+    s->retry_ms = snapshots_next_pause(s->retry_ms);
     s->look_ms = now_ms + s->retry_ms;
     s->retry_at_ms = s->look_ms;
 }
@@ -182,11 +188,11 @@ void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 void snapshots_failed(struct snapshots *s, uint32_t group, dkv_err err, uint64_t now_ms)
 {
     struct snapshot_marked *m = &s->marked[group];
-    uint64_t pause_ms = (uint64_t)SNAPSHOT_RETRY_MS << (m->failures < 16 ? m->failures : 16);
+    m->retry_ms = snapshots_next_pause(m->retry_ms);
     if (m->failures == 0 || err == DKV_NO_SPACE) {
         snapshots_pause(s, now_ms);
     } else {
-        m->retry_at_ms = now_ms + (pause_ms < SNAPSHOT_RETRY_MS_MAX ? pause_ms : SNAPSHOT_RETRY_MS_MAX);
+        m->retry_at_ms = now_ms + m->retry_ms;
     }
     m->failures++;
     s->stats.failed++;
@@ -538,13 +544,13 @@ static uint64_t snapshots_replay_bytes(const struct snapshots *s, const struct s
     return snapshots_log_bytes(s, seat) + shed;
 }
 
-/* Would a start take more memory than there is, much of it for what is stripped? It has one log
- * twice, at worst that of this seat. */
-static bool snapshots_start_is_short(const struct snapshots *s, const struct seat *seat)
+/* Would a start take more memory than there is, much of it for what is stripped and could go (shed)? It has
+ * one log twice, at worst that of this seat. */
+static bool snapshots_start_is_short(const struct snapshots *s, const struct seat *seat, uint64_t shed)
 {
     const struct node *n = s->node;
     uint64_t bytes = snapshots_replay_bytes(s, seat);
-    return n->memory + n->shed + bytes >= n->memory_max && n->shed > n->memory / SNAPSHOT_LOG_SHARE;
+    return n->memory + n->shed + bytes >= n->memory_max && shed > n->memory / SNAPSHOT_LOG_SHARE;
 }
 
 /* Can there be a snapshot of that seat now? A log that cannot go is no reason to leave the others. */
@@ -564,22 +570,24 @@ static void snapshots_take_longest(struct snapshots *s, uint64_t now_ms)
     const struct seat *longest = NULL;
     uint64_t length = 0;
     uint64_t sum = 0;
+    uint64_t shed = 0;
     if (n->memory < most && n->shed == 0) {
         return; /* logs and states together: no need to look at each */
     }
     for (uint32_t i = 0; i < n->seat_count; i++) {
         uint64_t bytes = snapshots_replay_bytes(s, &n->seats[i]);
-        if (snapshots_frees_some(s, &n->seats[i], now_ms)) {
+        if (bytes > 0 && snapshots_frees_some(s, &n->seats[i], now_ms)) {
             longest = bytes > length ? &n->seats[i] : longest;
             length = bytes > length ? bytes : length;
             sum += bytes;
+            shed += n->seats[i].shed;
         }
     }
     if (longest == NULL || (sum < 2 * most && serve_has(s, longest->shard, now_ms))) {
         return;
     }
     if ((sum >= most && sum >= SNAPSHOT_LOG_FACTOR * snapshots_hold(s)) ||
-        snapshots_start_is_short(s, longest)) {
+        snapshots_start_is_short(s, longest, shed)) {
         (void)snapshots_try(s, longest->shard, SNAPSHOT_TAKE_BYTES_PER_MS, now_ms);
     }
 }

@@ -27,7 +27,8 @@ struct snapshot_marked {
     uint64_t outgrew;        /* so many bytes of the next one did not fit on the disk; 0: they did, */
     uint64_t outgrew_memory; /* and image_memory() was this */
     uint32_t failures;       /* of attempts at the next one, */
-    uint64_t retry_at_ms;    /* and there is no other before */
+    uint64_t retry_ms;       /* the pause after the last of them, */
+    uint64_t retry_at_ms;    /* and its end, if it is this group's alone */
 };
 
 /* When a file of a group was last suspect, so that a disk that gives nothing back or a client that lies does
