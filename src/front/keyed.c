@@ -171,7 +171,7 @@ void keyed_go(struct router_call *call)
 
 void keyed_route(struct router_call *call)
 {
-    if (admit_level(call) && place_find(call) && admit_sizes(call)) {
+    if (admit_level(call) && place_find(call) && admit_sizes(call) && outage_admit(call)) {
         keyed_go(call);
     }
 }

@@ -49,6 +49,8 @@ libfront_a_SOURCES = \
 	src/front/metrics.h \
 	src/front/once.c \
 	src/front/once.h \
+	src/front/outage.c \
+	src/front/outage.h \
 	src/front/pieces.c src/front/pieces.h \
 	src/front/place.c \
 	src/front/place.h \

@@ -115,6 +115,7 @@ void router_answer(struct router_call *call, struct reply *reply)
     if (once_takes(call, reply)) {
         return;
     }
+    outage_note(call, reply->err);
     if (!call->request.forwarded && call->request.op != OP_READ_INDEX) {
         reply->log_time = 0; /* no business of clients */
     }
@@ -164,7 +165,7 @@ void router_fail_unavailable(struct router_call *call, const char *what)
     admit_refuse(call, DKV_UNAVAILABLE, &why);
 }
 
-static void router_fail_leaderless(struct router_call *call)
+void router_fail_leaderless(struct router_call *call)
 {
     router_fail_unavailable(call, "the shard has no leader that can be reached");
 }
@@ -307,8 +308,7 @@ bool router_send(struct router_call *call, uint32_t to, uint64_t deadline_ms, fo
     return sent;
 }
 
-/* The node that leads, if it is another one and can be reached; else 0. */
-static uint32_t router_leader_elsewhere(const struct router_call *call)
+uint32_t router_leader_elsewhere(const struct router_call *call)
 {
     struct node *n = call->router->config.node;
     uint32_t leader = node_leader(n, call->shard);
@@ -449,6 +449,7 @@ void router_submit(struct router *r, struct router_call *call)
     call->shard = 0;
     call->attempts = 0;
     call->begun = false;
+    call->tries_leader = false;
     call->strays = 0;
     call->asked_us = node_clock_us(r->config.node);
     call->came_ms = now;

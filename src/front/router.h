@@ -8,9 +8,9 @@
  * that came from another node is answered DKV_NOT_LEADER with a hint instead of being passed on again, unless
  * that node is cut off from the leader alone (front/detour.h). What was not applied is tried again when
  * leaders or links change, for at most one election timeout, and a write for no more than a quarter of its
- * time; then the answer is DKV_UNAVAILABLE, and the client may ask elsewhere. A transfer goes to the shard's
- * leader and is answered when another one leads; a replacement of a node goes to the leader of the meta group
- * (front/leaders.h).
+ * time; then the answer is DKV_UNAVAILABLE, and the client may ask elsewhere; in a long outage at once
+ * (front/outage.h). A transfer goes to the shard's leader and is answered when another one leads; a
+ * replacement of a node goes to the leader of the meta group (front/leaders.h).
  *
  * A request of several shards is cut into parts, each of which is such a call of its own (front/gather.h). */
 #ifndef DKV_FRONT_ROUTER_H
@@ -55,6 +55,7 @@ struct router_call {
     uint64_t retry_ms;    /* waiting: when to look again */
     uint64_t bytes;       /* counted in the router's */
     bool begun;           /* a transfer or replacement: it is on its way */
+    bool tries_leader;    /* its end tells whether its shard has one (front/outage.h) */
     unsigned strays;      /* a read: other nodes asked because the replica here could not answer */
     bool in_doubt;        /* a write with an identity: a copy of it may have been applied */
     struct numbered own;  /* a write, if this node gave it its identity */

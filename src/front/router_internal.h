@@ -10,6 +10,7 @@
 #include "base/spares.h"
 #include "front/detour.h"
 #include "front/once.h"
+#include "front/outage.h"
 #include "front/request_log.h"
 #include "front/router.h"
 #include "front/tally.h"
@@ -47,6 +48,7 @@ struct router {
     struct spares guests; /* memory for requests of other nodes */
     struct once once;
     struct detour detours[SHARDS_MAX + 1];
+    struct outage outages[SHARDS_MAX + 1];
     uint32_t asked[SHARDS_MAX + 1]; /* where router_any_replica() and watches begin */
     uint64_t silence_noted_ms;      /* when that was last moved off a silent node for all shards */
     struct watches watches;
@@ -64,6 +66,9 @@ void router_take_turn(struct router_call *call, void (*go)(struct router_call *c
 /* Not applied, for good: the answer says what, and which of the shard's nodes are missing. */
 void router_fail_unavailable(struct router_call *call, const char *what);
 
+/* The same for want of a leader. */
+void router_fail_leaderless(struct router_call *call);
+
 /* Not applied, so far: look again soon, unless patience is at its end. */
 void router_wait(struct router_call *call);
 
@@ -73,6 +78,9 @@ void router_again(struct router_call *call, dkv_err err);
 /* To the shard's leader, as far as it is known, else to any node with a replica; a call that came from
  * another node is answered DKV_NOT_LEADER. */
 void router_pass_on(struct router_call *call);
+
+/* The node that leads the call's shard, if it is another one and can be reached; else 0. */
+uint32_t router_leader_elsewhere(const struct router_call *call);
 
 /* To that node, another one than this. False: it cannot be reached, and nothing happened. */
 bool router_send(struct router_call *call, uint32_t to, uint64_t deadline_ms, forward_cb cb);

@@ -122,9 +122,13 @@ struct request get(const char *key, enum consistency consistency)
 
 const char *key_in(const struct world *w, uint32_t shard, char key[16])
 {
+    const struct host *up = &w->hosts[1];
+    while (!up->up) {
+        up++;
+    }
     for (unsigned i = 0;; i++) {
         snprintf(key, 16, "k%u", i);
-        if (ring_find(node_ring(w->hosts[1].node), slice_str(key)) == shard) {
+        if (ring_find(node_ring(up->node), slice_str(key)) == shard) {
             return key;
         }
     }

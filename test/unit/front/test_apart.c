@@ -80,6 +80,60 @@ START_TEST(a_full_memory_is_relieved_by_the_log_that_can_go_not_by_the_longest)
 }
 END_TEST
 
+/* Five nodes, of which two that have the troubled shard are dead. Returns one that has it too, or has not. */
+static uint32_t begin_outage(bool with_replica)
+{
+    world = running(5, 2);
+    pass_ms(world, 5000);
+    const struct map_shard *shard = map_shard(world->map, TROUBLED);
+    uint32_t node = 1;
+    world_kill(world, shard->replicas[0].node, false);
+    world_kill(world, shard->replicas[1].node, false);
+    pass_ms(world, WORLD_HEARTBEAT_MS); /* a write sent to them would be in doubt */
+    while (!world->hosts[node].up || (map_replica_on(shard, node) != NULL) != with_replica) {
+        node++;
+    }
+    return node;
+}
+
+/* How long it takes to be refused. */
+static uint64_t refusal_ms(uint32_t node, const struct request *q)
+{
+    struct asked a;
+    uint64_t begin = world->now_ms;
+    ask(world, node, q, &a);
+    ck_assert_int_eq(a.reply.err, DKV_UNAVAILABLE);
+    return world->now_ms - begin;
+}
+
+/* As the commands of a Redis client on one key, behind which those for other shards wait. */
+START_TEST(calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_gone)
+{
+    char key[16];
+    struct asked a;
+    uint32_t node = begin_outage(_i % 2 == 0);
+    struct request q = _i < 2 ? put("", "v") : get("", READ_LINEARIZABLE);
+    q.key = slice_str(key_in(world, TROUBLED, key));
+    for (uint64_t end = world->now_ms + UINT64_C(2) * WORLD_ELECTION_MS; world->now_ms < end;) {
+        ck_assert_uint_ge(refusal_ms(node, &q), WORLD_ELECTION_MS); /* it may be a failover */
+    }
+    uint64_t ms = 0;
+    for (unsigned i = 0; i < 200; i++) {
+        ms += refusal_ms(node, &q);
+    }
+    ck_assert_uint_lt(ms, 40 * WORLD_ELECTION_MS);
+    world_start(world, map_shard(world->map, TROUBLED)->replicas[0].node);
+    while (world_leader(world, TROUBLED) == 0) {
+        ask(world, node, &q, &a);
+        pass_ms(world, 1);
+    }
+    pass_ms(world,
+            _i % 2 == 0 ? WORLD_HEARTBEAT_MS : WORLD_ELECTION_MS); /* one without a replica is not told */
+    ask(world, node, &q, &a);
+    ck_assert_int_ne(a.reply.err, DKV_UNAVAILABLE);
+}
+END_TEST
+
 Suite *apart_suite(void)
 {
     Suite *s = suite_create("apart");
@@ -88,6 +142,7 @@ Suite *apart_suite(void)
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, a_snapshot_that_is_asked_for_is_taken_while_those_of_another_shard_keep_failing);
     tcase_add_test(t, a_full_memory_is_relieved_by_the_log_that_can_go_not_by_the_longest);
+    tcase_add_loop_test(t, calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_gone, 0, 4);
     suite_add_tcase(s, t);
     return s;
 }
