@@ -295,7 +295,7 @@ static bool chaos_look_at_log(const struct shard_view *v, uint64_t index, char w
             snprintf(why, CHAOS_WHY_MAX,
                      "shard %" PRIu64 " at %.*s, a %.*s, has %" PRIu64 " of %" PRIu64 " entries", v->id,
                      (int)m->node.len, m->node.len > 0 ? (const char *)m->node.data : "", (int)m->role.len,
-                     (const char *)m->role.data, m->match, v->commit);
+                     (const char *)m->role.data, m->match, index);
             return false;
         }
     }
@@ -309,13 +309,13 @@ static bool chaos_look_at_logs(const struct chaos *c, uint64_t commits[SHARDS_MA
 {
     struct buf keep = {0};
     struct status_view s = {0};
-    bool told = chaos_ask_status(c, &s, &keep);
+    bool told = chaos_ask_status(c, &s, &keep) && s.count <= SHARDS_MAX;
     bool good = told;
     snprintf(why, CHAOS_WHY_MAX, "there is no status");
-    for (uint32_t i = 0; told && i <= s.count && i <= SHARDS_MAX; i++) {
+    for (uint32_t i = 0; told && i <= s.count; i++) {
         struct shard_view v = {0};
         bool found = i == 0 ? status_view_meta(&s, &v) : status_view_at(&s, i - 1, &v);
-        good = good && found && chaos_look_at_log(&v, commits[i], why);
+        good = good && found && chaos_look_at_log(&v, commits[i], why) && commits[i] > 0;
         commits[i] = v.commit > commits[i] ? v.commit : commits[i];
     }
     status_view_fini(&s);
