@@ -463,7 +463,7 @@ void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const 
         return;
     }
     if (f->state == FETCH_IDLE) {
-        if (now_ms >= s->retry_at_ms || s->retry_ms == 0) {
+        if (!snapshots_are_paused(s, now_ms)) {
             fetch_begin(s, r, from, m, false);
         }
     } else if (f->replica == r && !f->repair && fetch_is_same(f, m, &words)) {
@@ -481,7 +481,7 @@ void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const s
     if (s->closing || snapshot_words_decode(m->snapshot.file, &words) != DKV_OK || !fetch_repairs(s, r, m)) {
         return;
     }
-    if (f->state == FETCH_IDLE && (now_ms >= s->retry_at_ms || s->retry_ms == 0)) {
+    if (f->state == FETCH_IDLE && !snapshots_are_paused(s, now_ms)) {
         fetch_begin(s, r, from, m, true);
     } else if (f->state != FETCH_IDLE && f->replica == r && f->repair && fetch_is_same(f, m, &words)) {
         fetch_renew(f, from, m);

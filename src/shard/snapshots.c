@@ -172,10 +172,15 @@ static uint64_t snapshots_next_pause(uint64_t ms)
     return ms < SNAPSHOT_RETRY_MS_MAX ? ms : SNAPSHOT_RETRY_MS_MAX;
 }
 
+bool snapshots_are_paused(const struct snapshots *s, uint64_t now_ms)
+{
+    return s->retry_ms != 0 && now_ms < s->retry_at_ms;
+}
+
 void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 {
     snapshots_end_reuse(s); /* it may be room that was missing */
-    if (s->retry_ms != 0 && now_ms < s->retry_at_ms) {
+    if (snapshots_are_paused(s, now_ms)) {
         return;
     }
     s->retry_ms = snapshots_next_pause(s->retry_ms);
@@ -188,7 +193,7 @@ void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 void snapshots_failed(struct snapshots *s, uint32_t group, dkv_err err, uint64_t now_ms)
 {
     struct snapshot_marked *m = &s->marked[group];
-    m->retry_ms = snapshots_next_pause(m->retry_ms);
+    m->retry_ms = snapshots_next_pause(m->failures == 0 ? 0 : m->retry_ms);
     if (m->failures == 0 || err == DKV_NO_SPACE) {
         snapshots_pause(s, now_ms);
     } else {

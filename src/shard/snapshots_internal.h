@@ -234,6 +234,9 @@ bool snapshots_are_urgent(const struct snapshots *s);
  * count as one. */
 void snapshots_pause(struct snapshots *s, uint64_t now_ms);
 
+/* Such a pause of the whole node is not over. */
+bool snapshots_are_paused(const struct snapshots *s, uint64_t now_ms);
+
 /* How many files of that group in a row could not be read, of which one that cannot be replaced counts again
  * and again; 0 when the last one was a while ago. */
 uint32_t snapshots_unread(const struct snapshots *s, uint32_t group);
