@@ -262,9 +262,9 @@ void many_route(struct router_call *call)
     }
     if (call->request.shard != 0 && (!one || call->shard != call->request.shard)) {
         router_fail(call, DKV_WRONG_SHARD, "not all of these keys are of the shard named");
-    } else if (one) {
-        keyed_go(call);
-    } else {
+    } else if (!one) {
         many_split(call);
+    } else if (outage_admit(call)) {
+        keyed_go(call);
     }
 }

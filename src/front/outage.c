@@ -6,7 +6,7 @@
 #define OUTAGE_ELECTIONS     2u /* election timeouts from the first failure on: no failover takes so long */
 #define OUTAGE_GAP_ELECTIONS 4u /* without a failure: the next one is the first again */
 
-/* Other reads need no leader, and a question for the read index is how a way to one is found (detour.h). */
+/* Other reads seldom need a leader, and by asking for the read index a way to one is found (detour.h). */
 static bool outage_concerns(const struct request *q)
 {
     return op_is_write(q->op) || (q->op != OP_READ_INDEX && q->consistency == READ_LINEARIZABLE);
@@ -32,18 +32,22 @@ bool outage_admit(struct router_call *call)
     return false;
 }
 
-void outage_note(const struct router_call *call, dkv_err err)
+/* Not so if this node is only starting, or the leader itself has refused: it has too much to do. */
+static bool outage_lacked_leader(const struct router_call *call, const struct reply *reply)
 {
-    if (!call->tries_leader || err == DKV_UNKNOWN || err == DKV_NOT_LEADER) {
-        return;
-    }
+    return reply->err == DKV_UNAVAILABLE && node_is_voting(router_node(call->router)) &&
+           !(reply->forwarded && slice_eq(reply->leader, reply->node));
+}
+
+void outage_note(const struct router_call *call, const struct reply *reply)
+{
     struct router *r = call->router;
-    struct outage *o = &r->outages[call->shard];
-    if (err != DKV_UNAVAILABLE) {
-        *o = (struct outage){0};
-        return;
+    if (write_is_settled(reply->err) && (call->tries_leader || detour_is_probe(call))) {
+        r->outages[call->shard] = (struct outage){0};
+    } else if (call->tries_leader && outage_lacked_leader(call, reply)) {
+        struct outage *o = &r->outages[call->shard];
+        uint64_t now = router_now(r);
+        bool goes_on = o->last_ms != 0 && now < o->last_ms + OUTAGE_GAP_ELECTIONS * r->config.election_ms;
+        *o = (struct outage){.first_ms = goes_on ? o->first_ms : now, .last_ms = now};
     }
-    uint64_t now = router_now(r);
-    bool goes_on = o->last_ms != 0 && now < o->last_ms + OUTAGE_GAP_ELECTIONS * r->config.election_ms;
-    *o = (struct outage){.first_ms = goes_on ? o->first_ms : now, .last_ms = now};
 }

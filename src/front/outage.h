@@ -9,11 +9,10 @@
 #ifndef DKV_FRONT_OUTAGE_H
 #define DKV_FRONT_OUTAGE_H
 
-#include "base/err.h"
-
 #include <stdbool.h>
 #include <stdint.h>
 
+struct reply;
 struct router_call;
 
 /* The calls of one shard that were tried in vain, with no success in between. All zero: there are none. */
@@ -26,6 +25,6 @@ struct outage {
 bool outage_admit(struct router_call *call);
 
 /* Any call ends so. */
-void outage_note(const struct router_call *call, dkv_err err);
+void outage_note(const struct router_call *call, const struct reply *reply);
 
 #endif

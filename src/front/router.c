@@ -115,7 +115,7 @@ void router_answer(struct router_call *call, struct reply *reply)
     if (once_takes(call, reply)) {
         return;
     }
-    outage_note(call, reply->err);
+    outage_note(call, reply);
     if (!call->request.forwarded && call->request.op != OP_READ_INDEX) {
         reply->log_time = 0; /* no business of clients */
     }

@@ -4,6 +4,7 @@
 #include "shard/node_internal.h"
 #include "shard/snapshots_internal.h"
 #include "unit/front/ask.h"
+#include "unit/front/say.h"
 #include "unit/front/suites.h"
 
 #include <stdio.h>
@@ -111,9 +112,12 @@ START_TEST(calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_
 {
     char key[16];
     struct asked a;
+    struct buf keys = {0};
     uint32_t node = begin_outage(_i % 2 == 0);
-    struct request q = _i < 2 ? put("", "v") : get("", READ_LINEARIZABLE);
-    q.key = slice_str(key_in(world, TROUBLED, key));
+    mget_body(&keys, key_in(world, TROUBLED, key));
+    const struct request requests[] = {
+        put(key, "v"), get(key, READ_LINEARIZABLE), {.op = OP_MGET, .value = buf_slice(&keys)}};
+    const struct request q = requests[_i / 2];
     for (uint64_t end = world->now_ms + UINT64_C(2) * WORLD_ELECTION_MS; world->now_ms < end;) {
         ck_assert_uint_ge(refusal_ms(node, &q), WORLD_ELECTION_MS); /* it may be a failover */
     }
@@ -131,6 +135,33 @@ START_TEST(calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_
             _i % 2 == 0 ? WORLD_HEARTBEAT_MS : WORLD_ELECTION_MS); /* one without a replica is not told */
     ask(world, node, &q, &a);
     ck_assert_int_ne(a.reply.err, DKV_UNAVAILABLE);
+    buf_fini(&keys);
+}
+END_TEST
+
+/* Their node is cut off from the leader alone, and they give up before a way round has been found. */
+START_TEST(calls_with_little_time_make_no_outage_of_a_shard_that_can_be_reached)
+{
+    struct asked a;
+    struct request p = put("k", "v");
+    world = running(3, 1);
+    pass_ms(world, 5000);
+    uint32_t leader = world_leader(world, TROUBLED);
+    uint32_t node = leader % 3 + 1;
+    net_sim_calm(world->net);
+    net_sim_move(world->net, node, 10);
+    net_sim_cut(world->net, node, leader, true);
+    net_sim_cut(world->net, leader, node, true);
+    net_sim_reset(world->net, node, leader);
+    pass_ms(world, 1000);
+    p.timeout_ms = 20;
+    for (unsigned i = 0; i < 4; i++) {
+        (void)refusal_ms(node, &p);
+        pass_ms(world, 150); /* the way that was found meanwhile counts no more */
+    }
+    p.timeout_ms = 0;
+    ask(world, node, &p, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
 }
 END_TEST
 
@@ -142,7 +173,8 @@ Suite *apart_suite(void)
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, a_snapshot_that_is_asked_for_is_taken_while_those_of_another_shard_keep_failing);
     tcase_add_test(t, a_full_memory_is_relieved_by_the_log_that_can_go_not_by_the_longest);
-    tcase_add_loop_test(t, calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_gone, 0, 4);
+    tcase_add_loop_test(t, calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_gone, 0, 6);
+    tcase_add_test(t, calls_with_little_time_make_no_outage_of_a_shard_that_can_be_reached);
     suite_add_tcase(s, t);
     return s;
 }
