@@ -19,6 +19,11 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 
+/* So many looks in a row must find that nothing has left. One would not do: if the loop has stood still, its
+ * timers come before its sockets, and nothing could leave. */
+#define TCP_IDLE_LOOKS 2u
+#define TCP_LOOK_MS    (NET_LINGER_MS / TCP_IDLE_LOOKS)
+
 enum tcp_state {
     TCP_STATE_NEW,       /* no owner yet */
     TCP_STATE_OPEN,      /* events flow */
@@ -45,8 +50,9 @@ struct tcp {
     /* lingering */
     struct link link; /* in net->lingering */
     uv_shutdown_t shutdown;
-    uint64_t linger_until_ms;
-    size_t linger_left; /* bytes to send at the last look */
+    uint64_t next_look_ms;
+    size_t linger_left;  /* bytes to send at the last look */
+    unsigned idle_looks; /* since they last became fewer */
     bool sent_end;
     bool got_end;
 };
@@ -126,7 +132,7 @@ static void tcp_arm_linger_timer(struct net *n)
     }
     struct tcp *first = CONTAINER(n->lingering.next, struct tcp, link);
     uint64_t now = uv_now(&n->loop);
-    uint64_t delay = first->linger_until_ms > now ? first->linger_until_ms - now : 0;
+    uint64_t delay = first->next_look_ms > now ? first->next_look_ms - now : 0;
     uv_timer_start(&n->linger_timer, tcp_on_linger_timer, delay, 0);
 }
 
@@ -134,9 +140,9 @@ static void tcp_arm_linger_timer(struct net *n)
 static bool tcp_goes_on(struct tcp *t)
 {
     size_t left = uv_stream_get_write_queue_size((uv_stream_t *)&t->handle);
-    bool fewer = left > 0 && left < t->linger_left;
+    t->idle_looks = left < t->linger_left ? 0 : t->idle_looks + 1;
     t->linger_left = left;
-    return fewer;
+    return t->idle_looks < TCP_IDLE_LOOKS;
 }
 
 static void tcp_on_linger_timer(uv_timer_t *timer)
@@ -145,11 +151,11 @@ static void tcp_on_linger_timer(uv_timer_t *timer)
     uint64_t now = uv_now(&n->loop);
     while (!list_empty(&n->lingering)) {
         struct tcp *t = CONTAINER(n->lingering.next, struct tcp, link);
-        if (t->linger_until_ms > now) {
+        if (t->next_look_ms > now) {
             break;
         }
         if (tcp_goes_on(t)) {
-            t->linger_until_ms = now + NET_LINGER_MS;
+            t->next_look_ms = now + TCP_LOOK_MS;
             list_remove(&t->link);
             list_push(&n->lingering, &t->link);
         } else {
@@ -170,7 +176,7 @@ static void tcp_linger(struct tcp *t, dkv_err err)
         tcp_close(t, err);
         return;
     }
-    t->linger_until_ms = uv_now(&t->net->loop) + NET_LINGER_MS;
+    t->next_look_ms = uv_now(&t->net->loop) + TCP_LOOK_MS;
     t->linger_left = uv_stream_get_write_queue_size((uv_stream_t *)&t->handle);
     bool first = list_empty(&t->net->lingering);
     list_push(&t->net->lingering, &t->link);

@@ -334,9 +334,16 @@ START_TEST(a_lingering_close_cuts_nothing_off_that_is_still_read)
 }
 END_TEST
 
+/* As a process that is frozen: the next thing that the loop sees is that the time is over. */
+static void linger_and_stand_still(void)
+{
+    write_and_close_with_linger();
+    uv_sleep(NET_LINGER_MS);
+}
+
 START_TEST(what_was_written_before_a_lingering_close_arrives)
 {
-    on_both = write_and_close_with_linger;
+    on_both = _i == 0 ? write_and_close_with_linger : linger_and_stand_still;
     connect_both();
     net_run(net);
     ck_assert_uint_eq(server.got, MUCH);
@@ -377,7 +384,7 @@ START_TEST(a_lingering_close_ends_though_the_other_end_stays)
 {
     on_both = linger_to_the_deaf;
     connect_both();
-    net_run(net); /* two seconds, the one wait in this file */
+    net_run(net); /* two seconds */
     ck_assert_int_eq(client.closed, 1);
 }
 END_TEST
@@ -769,7 +776,7 @@ Suite *tcp_suite(void)
     tcase_add_test(t, ten_megabytes_come_back_through_backpressure);
     tcase_add_test(t, a_paused_stream_hears_nothing_until_it_is_resumed);
     tcase_add_test(t, a_dialed_stream_breaks_when_the_other_end_takes_nothing);
-    tcase_add_test(t, what_was_written_before_a_lingering_close_arrives);
+    tcase_add_loop_test(t, what_was_written_before_a_lingering_close_arrives, 0, 2);
     tcase_add_test(t, a_lingering_close_cuts_nothing_off_that_is_still_read);
     tcase_add_test(t, the_other_end_sees_an_orderly_close);
     tcase_add_test(t, a_lingering_close_ends_though_the_other_end_stays);
