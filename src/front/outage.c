@@ -32,19 +32,13 @@ bool outage_admit(struct router_call *call)
     return false;
 }
 
-/* Not so if this node is only starting, or the leader itself has refused: it has too much to do. */
-static bool outage_lacked_leader(const struct router_call *call, const struct reply *reply)
-{
-    return reply->err == DKV_UNAVAILABLE && node_is_voting(router_node(call->router)) &&
-           !(reply->forwarded && slice_eq(reply->leader, reply->node));
-}
-
+/* A leader that is only too busy answers the probes for a detour. A node that is starting has not tried. */
 void outage_note(const struct router_call *call, const struct reply *reply)
 {
     struct router *r = call->router;
     if (write_is_settled(reply->err) && (call->tries_leader || detour_is_probe(call))) {
         r->outages[call->shard] = (struct outage){0};
-    } else if (call->tries_leader && outage_lacked_leader(call, reply)) {
+    } else if (call->tries_leader && reply->err == DKV_UNAVAILABLE && node_is_voting(r->config.node)) {
         struct outage *o = &r->outages[call->shard];
         uint64_t now = router_now(r);
         bool goes_on = o->last_ms != 0 && now < o->last_ms + OUTAGE_GAP_ELECTIONS * r->config.election_ms;

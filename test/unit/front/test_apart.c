@@ -112,11 +112,17 @@ START_TEST(calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_
 {
     char key[16];
     struct asked a;
+    char pair[32];
     struct buf keys = {0};
+    struct buf pairs = {0};
     uint32_t node = begin_outage(_i % 2 == 0);
     mget_body(&keys, key_in(world, TROUBLED, key));
-    const struct request requests[] = {
-        put(key, "v"), get(key, READ_LINEARIZABLE), {.op = OP_MGET, .value = buf_slice(&keys)}};
+    snprintf(pair, sizeof pair, "%s=v", key);
+    mput_body(&pairs, pair);
+    const struct request requests[] = {put(key, "v"),
+                                       get(key, READ_LINEARIZABLE),
+                                       {.op = OP_MGET, .value = buf_slice(&keys)},
+                                       {.op = OP_MPUT, .value = buf_slice(&pairs)}};
     const struct request q = requests[_i / 2];
     for (uint64_t end = world->now_ms + UINT64_C(2) * WORLD_ELECTION_MS; world->now_ms < end;) {
         ck_assert_uint_ge(refusal_ms(node, &q), WORLD_ELECTION_MS); /* it may be a failover */
@@ -136,6 +142,53 @@ START_TEST(calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_
     ask(world, node, &q, &a);
     ck_assert_int_ne(a.reply.err, DKV_UNAVAILABLE);
     buf_fini(&keys);
+    buf_fini(&pairs);
+}
+END_TEST
+
+/* The first node of a new cluster: once the others are there, nothing is to keep its calls from them. */
+START_TEST(a_node_that_waits_to_join_knows_of_no_outage)
+{
+    const struct request p = put("k", "v");
+    world = world_new(7, 3, 3, 1);
+    world_start(world, 1);
+    for (unsigned i = 0; i < 10; i++) {
+        ck_assert_uint_ge(refusal_ms(1, &p), WORLD_ELECTION_MS);
+    }
+    ck_assert(!node_is_voting(world->hosts[1].node));
+}
+END_TEST
+
+/* Through a node without the shard, which forgets a leader that refuses. */
+START_TEST(a_leader_that_gets_too_many_writes_makes_no_outage)
+{
+    static char large[VALUE_BYTES_MAX + 1];
+    static struct asked all[40];
+    unsigned refused = 0;
+    uint32_t node = 1;
+    memset(large, 'x', sizeof large - 1);
+    world = running_large(4, 1);
+    while (world_replica(world, node, TROUBLED) != NULL) {
+        node++;
+    }
+    for (uint32_t i = 1; i <= 4; i++) {
+        world->hosts[i].write_ms = 2000;
+    }
+    for (size_t i = 0; i < 40; i++) {
+        all[i] = (struct asked){.done = true};
+    }
+    for (uint64_t end = world->now_ms + UINT64_C(20) * WORLD_ELECTION_MS; world->now_ms < end;) {
+        for (struct asked *a = all; a < all + 40; a++) {
+            if (a->done) {
+                ck_assert(a->reply.err == DKV_OK || world->now_ms >= a->call.came_ms + WORLD_ELECTION_MS);
+                refused += a->reply.err == DKV_UNAVAILABLE;
+                *a = (struct asked){.call = {.request = put("k", large), .cb = asked_done}};
+                router_submit(world->hosts[node].router, &a->call);
+            }
+        }
+        pass_ms(world, 1);
+    }
+    ck_assert_uint_gt(refused, 0);
 }
 END_TEST
 
@@ -173,7 +226,9 @@ Suite *apart_suite(void)
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, a_snapshot_that_is_asked_for_is_taken_while_those_of_another_shard_keep_failing);
     tcase_add_test(t, a_full_memory_is_relieved_by_the_log_that_can_go_not_by_the_longest);
-    tcase_add_loop_test(t, calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_gone, 0, 6);
+    tcase_add_loop_test(t, calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_gone, 0, 8);
+    tcase_add_test(t, a_node_that_waits_to_join_knows_of_no_outage);
+    tcase_add_test(t, a_leader_that_gets_too_many_writes_makes_no_outage);
     tcase_add_test(t, calls_with_little_time_make_no_outage_of_a_shard_that_can_be_reached);
     suite_add_tcase(s, t);
     return s;
