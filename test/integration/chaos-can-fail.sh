@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one that acknowledges
-# writes too early, one that catches up only at rest, one that does not sync and one that starts with a damaged journal are
+# writes too early, one whose replica stays behind, one that does not sync and one that starts with a damaged journal are
 # each found out.
 # Long: it takes a minute.
 source "$(dirname "$0")/../lib/cluster.sh"
@@ -16,7 +16,7 @@ without() { # PROMISE CODE WORDS COMMAND...
     say "without $1: found out after $((SECONDS - begin)) s"
 }
 
-# It waits for half a minute, beside what follows.
+# It waits for a minute, beside what follows.
 DKV_BROKEN=backlog "$BIN/dkvctl" chaos run --seconds 5 --seed 1 --faults kill --clients 1 --shards 1 --out "$DIR/backlog" \
     >"$DIR/backlog.log" 2>&1 &
 backlog=$!

@@ -4,7 +4,7 @@
  *   reads    every replica answers every read from what it has, and asks nobody; it says that they are stale,
  *            which is no excuse
  *   acks     a leader acknowledges puts when it has proposed them, not when they are committed
- *   backlog  a node that was started again takes no entries until the writes pause
+ *   backlog  a node that was started again takes no entries of its shards
  *   syncs    nothing is synced to the disk
  *   journal  what stands behind the first damage in the journal is taken for never written
  *
@@ -81,15 +81,9 @@ void __wrap_replica_drain(struct replica *r, uint64_t now_ms)
 
 void __wrap_node_disk_admit(const struct node *n, const struct replica *r, struct message *m)
 {
-    static uint64_t commits[SHARDS_MAX + 1];
-    static uint64_t busy_ms;
     if (broken("backlog") && m->kind == MESSAGE_APPEND && m->group != META_GROUP &&
         !journal_is_new(n->journal)) {
-        busy_ms = m->append.commit > commits[m->group] ? node_now(n) : busy_ms;
-        commits[m->group] = m->append.commit;
-        if (node_now(n) < busy_ms + n->config.election_ms / 2) {
-            message_drop_entries(m);
-        }
+        message_drop_entries(m);
     }
     __real_node_disk_admit(n, r, m);
 }
