@@ -207,6 +207,7 @@ static bool leaders_survey(struct router_call *call, uint32_t node)
     o->node = node;
     o->call.cb = leaders_on_surveyed;
     o->call.request.op = OP_STATUS;
+    o->call.wants_leaders = true; /* an election under way is no reason to refuse */
     o->call.request.timeout_ms = call->deadline_ms > now ? (uint32_t)(call->deadline_ms - now) : 1;
     router_submit(call->router, &o->call);
     return true;

@@ -258,12 +258,11 @@ void node_refresh_map(struct node *n)
 
 /* ---- changes ------------------------------------------------------------------------------------------ */
 
-/* Group 0's replica, if it leads and this node acts upon the very map its log holds. */
-static struct replica *node_map_leader(struct node *n)
+/* Does this node lead group 0, and is not handing it over? */
+static bool node_leads_map(struct node *n)
 {
-    struct replica *r = node_replica(n, META_GROUP);
-    bool leads = r != NULL && replica_status(r)->ready && !replica_status(r)->transferring;
-    return leads && node_map_is_decided(n) ? r : NULL;
+    const struct replica *r = node_replica(n, META_GROUP);
+    return r != NULL && replica_status(r)->ready && !replica_status(r)->transferring;
 }
 
 /* The lowest level of all nodes of the map as they said it themselves; 0: one is down, and may come back with
@@ -306,7 +305,8 @@ static void node_on_raised(struct replica_write *op, dkv_err err)
 static void node_raise(struct node *n, uint64_t now_ms)
 {
     uint32_t level = node_common_level(n);
-    if (level <= node_map(n)->feature_level || n->raising.busy || node_map_leader(n) == NULL) {
+    if (level <= node_map(n)->feature_level || n->raising.busy || !node_leads_map(n) ||
+        !node_map_is_decided(n)) {
         return;
     }
     struct map *map = map_raise_level(node_map(n), level);
@@ -398,8 +398,7 @@ static dkv_err replace_check_shard(struct node *n, const struct map_shard *shard
 static dkv_err replace_check(struct node *n, uint32_t node, struct buf *why)
 {
     const struct map *map = node_map(n);
-    const struct replica *meta = node_replica(n, META_GROUP);
-    if (meta == NULL || !replica_status(meta)->ready) {
+    if (!node_leads_map(n)) {
         return DKV_NOT_LEADER;
     }
     if (map_node(map, node) == NULL) {
@@ -414,7 +413,7 @@ static dkv_err replace_check(struct node *n, uint32_t node, struct buf *why)
     for (uint32_t i = 0; err == DKV_OK && i < map->shard_count; i++) {
         err = replace_check_shard(n, &map->shards[i], node, why);
     }
-    if (err == DKV_OK && node_map_leader(n) == NULL) {
+    if (err == DKV_OK && !node_map_is_decided(n)) {
         buf_put_text(why, "another change of the map is under way");
         err = DKV_CONDITION;
     }

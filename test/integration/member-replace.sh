@@ -25,7 +25,8 @@ replace_and_wait() {
     : >"$DIR/wait.out"
     "$BIN/dkvctl" -e "$(endpoints_but n3)" -q member replace n3 --wait >"$DIR/wait.out" 2>&1 &
     waiting=$!
-    wait_until 20 "the answer" grep -q OK "$DIR/wait.out"
+    wait_until 20 "the answer" test -s "$DIR/wait.out"
+    grep -q OK "$DIR/wait.out" || fail "replace: $(<"$DIR/wait.out")"
     node_start n3
     wait_until 90 "--wait to end" process_is_gone "$waiting"
     wait "$waiting" || fail "--wait: $(<"$DIR/wait.out")"

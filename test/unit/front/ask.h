@@ -10,7 +10,7 @@ struct asked {
     struct reply reply; /* without its slices */
     char value[64];
     char node[NODE_NAME_MAX + 1];
-    char detail[128];
+    char detail[256];
     uint8_t token[128];
     size_t token_len;
     uint32_t items; /* of a page */

@@ -372,6 +372,27 @@ START_TEST(a_node_is_not_given_up_while_it_is_up_or_others_are_missing)
 }
 END_TEST
 
+/* Leaders spread soon after a node has died, which is when it is given up. Of group 0, or of shard 1. */
+START_TEST(a_node_is_given_up_at_any_moment_of_a_hand_over)
+{
+    uint32_t shard = (uint32_t)_i;
+    for (unsigned after_ms = 0; after_ms < 40; after_ms++) {
+        struct world *w = running(3, 1);
+        struct request r = replace("n3");
+        struct asked a;
+        world_kill(w, 3, false);
+        pass_ms(w, 2000);
+        w->hosts[1].write_ms = w->hosts[2].write_ms = 10; /* a vote takes its time */
+        uint32_t from = world_leader(w, shard);
+        ck_assert_int_eq(node_transfer(w->hosts[from].node, shard, 3 - from), DKV_OK);
+        pass_ms(w, after_ms);
+        ask(w, 1 + after_ms % 2, &r, &a);
+        ck_assert_msg(a.reply.err == DKV_OK, "after %u ms: %s", after_ms, a.detail);
+        world_free(w);
+    }
+}
+END_TEST
+
 START_TEST(the_only_replica_of_a_shard_is_not_given_up)
 {
     struct world *w = world_new(5, 3, 1, 3);
@@ -600,6 +621,7 @@ Suite *cluster_suite(void)
     tcase_add_test(t, the_directory_a_node_had_before_it_was_given_up_is_refused);
     tcase_add_test(t, a_node_is_not_given_up_while_it_is_up_or_others_are_missing);
     tcase_add_test(t, the_only_replica_of_a_shard_is_not_given_up);
+    tcase_add_loop_test(t, a_node_is_given_up_at_any_moment_of_a_hand_over, 0, 2);
     tcase_add_test(t, a_replacement_goes_on_whoever_crashes);
     tcase_add_loop_test(t, a_node_without_group_0_is_told_the_level_of_the_first_map, 0, 2);
     tcase_add_test(t, the_feature_level_does_not_rise_while_a_node_is_down);
