@@ -5,6 +5,7 @@ test_net_SOURCES = \
 	test/unit/net/fixture.c \
 	test/unit/net/fixture.h \
 	test/unit/net/main.c \
+	test/unit/net/test_dial.c \
 	test/unit/net/test_disk.c \
 	test/unit/net/test_jobs.c \
 	test/unit/net/test_lockfile.c \

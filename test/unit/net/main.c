@@ -4,6 +4,7 @@
 
 Suite *loop_suite(void);
 Suite *tcp_suite(void);
+Suite *dial_suite(void);
 Suite *disk_suite(void);
 Suite *jobs_suite(void);
 Suite *lockfile_suite(void);
@@ -13,6 +14,7 @@ int main(void)
 {
     SRunner *runner = srunner_create(loop_suite());
     srunner_add_suite(runner, tcp_suite());
+    srunner_add_suite(runner, dial_suite());
     srunner_add_suite(runner, disk_suite());
     srunner_add_suite(runner, jobs_suite());
     srunner_add_suite(runner, lockfile_suite());

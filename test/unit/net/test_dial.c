@@ -1,0 +1,391 @@
+/* test_dial.c - listening and dialing, on loopback: names, callers nobody answers, no descriptors left. */
+#include "fixture.h"
+
+#include "base/mem.h"
+#include "net/net_internal.h"
+
+#include <arpa/inet.h>
+#include <check.h>
+#include <dlfcn.h>
+#include <errno.h>
+#include <netdb.h>
+#include <semaphore.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+Suite *dial_suite(void);
+
+static struct net *net;
+static struct address at;
+static struct net_listener *listener;
+static int accepted; /* callers */
+static int reached;  /* dials that came to the listener */
+
+static void on_accept(void *ctx, struct stream *s)
+{
+    (void)ctx;
+    ck_assert(strncmp(s->peer, "127.0.0.", strlen("127.0.0.")) == 0);
+    accepted++;
+}
+
+static void on_dialed(void *ctx, struct stream *s, bool refused)
+{
+    (void)ctx;
+    (void)refused;
+    char peer[32];
+    snprintf(peer, sizeof peer, "127.0.0.1:%u", (unsigned)at.port);
+    ck_assert_ptr_nonnull(s);
+    ck_assert_str_eq(s->peer, peer);
+    reached++;
+    net_stop(net);
+}
+
+static void setup(void)
+{
+    net = fixture_loop();
+    fixture_port(&at);
+    ck_assert_int_eq(net_listen(net, &at, on_accept, NULL, &listener), DKV_OK);
+    accepted = 0;
+    reached = 0;
+}
+
+static void teardown(void)
+{
+    net_listener_close(listener);
+    fixture_free(net);
+}
+
+START_TEST(a_name_is_resolved)
+{
+    struct address by_name = {.host = "localhost", .port = at.port};
+    ck_assert_int_eq(net_dial(net, &by_name, 5000, on_dialed, NULL), DKV_OK);
+    net_run(net);
+    ck_assert_int_eq(reached, 1);
+}
+END_TEST
+
+static int failed_dials;
+static bool was_refused;
+
+static void on_dial_failed(void *ctx, struct stream *s, bool refused)
+{
+    (void)ctx;
+    ck_assert_ptr_null(s);
+    failed_dials++;
+    was_refused = refused;
+    net_stop(net);
+}
+
+static void dial_nobody(const struct address *to, uint64_t timeout_ms, bool refused)
+{
+    failed_dials = 0;
+    ck_assert_int_eq(net_dial(net, to, timeout_ms, on_dial_failed, NULL), DKV_OK);
+    ck_assert_int_eq(failed_dials, 0); /* never from inside the call */
+    net_run(net);
+    ck_assert_int_eq(failed_dials, 1);
+    ck_assert_int_eq(was_refused, refused);
+}
+
+START_TEST(a_refused_dial_is_told_once_and_as_such)
+{
+    struct address nobody;
+    fixture_port(&nobody);
+    dial_nobody(&nobody, 5000, true);
+}
+END_TEST
+
+START_TEST(every_address_of_a_name_must_refuse)
+{
+    struct address nobody;
+    fixture_port(&nobody);
+    snprintf(nobody.host, sizeof nobody.host, "localhost");
+    dial_nobody(&nobody, 5000, true);
+}
+END_TEST
+
+START_TEST(a_bad_name_is_a_failed_dial)
+{
+    struct address bad = {.host = "not a..name", .port = 1};
+    dial_nobody(&bad, 1000, false);
+}
+END_TEST
+
+/* The resolver, as libuv finds it: "slow.test" is this host, but says so only when told to;
+ * "two.test" is 127.0.0.1 and 127.0.0.2. */
+#define SLOW_NAME "slow.test"
+#define TWO_NAME  "two.test"
+typedef int (*resolve_fn)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
+static sem_t slow_answers;
+
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved ones */
+int getaddrinfo(const char *node, const char *service, const struct addrinfo *want, struct addrinfo **found)
+{
+    resolve_fn resolve = (resolve_fn)dlsym(RTLD_NEXT, "getaddrinfo");
+    if (node != NULL && strcmp(node, SLOW_NAME) == 0) {
+        while (sem_wait(&slow_answers) != 0) { /* interrupted */
+        }
+        node = "127.0.0.1";
+    }
+    if (node != NULL && strcmp(node, TWO_NAME) == 0) {
+        int rc = resolve("127.0.0.1", service, want, found);
+        return rc != 0 ? rc : resolve("127.0.0.2", service, want, &(*found)->ai_next);
+    }
+    return resolve(node, service, want, found);
+}
+
+static void slow_answer(void *ctx)
+{
+    (void)ctx;
+    sem_post(&slow_answers);
+}
+
+START_TEST(a_lookup_may_take_longer_than_a_dial)
+{
+    sem_init(&slow_answers, 0, 0);
+    struct address slow = {.host = SLOW_NAME, .port = at.port};
+    net_timer_set(net_timer_new(net, slow_answer, NULL), net_now_ms(net) + 700);
+    ck_assert_int_eq(net_dial(net, &slow, 500, on_dialed, NULL), DKV_OK);
+    net_run(net);
+    ck_assert_int_eq(reached, 1);
+}
+END_TEST
+
+static void on_dialed_answer(void *ctx, struct stream *s, bool refused)
+{
+    on_dialed(ctx, s, refused);
+    sem_post(&slow_answers); /* the loop ends only after the lookup */
+}
+
+START_TEST(a_name_nobody_answers_for_does_not_keep_others_waiting)
+{
+    sem_init(&slow_answers, 0, 0);
+    struct address slow = {.host = SLOW_NAME, .port = at.port};
+    struct address quick = {.host = "localhost", .port = at.port};
+    ck_assert_int_eq(net_dial(net, &slow, 10, on_dial_failed, NULL), DKV_OK);
+    ck_assert_int_eq(net_dial(net, &quick, 5000, on_dialed_answer, NULL), DKV_OK);
+    net_run(net);
+    ck_assert_int_eq(reached, 1);
+}
+END_TEST
+
+/* A socket that listens and never accepts, its backlog full: the kernel drops further calls. */
+static int deaf_listener(struct address *a, int *callers, int n)
+{
+    fixture_port(a);
+    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(a->port)};
+    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    ck_assert_int_eq(bind(fd, (struct sockaddr *)&to, sizeof to), 0);
+    ck_assert_int_eq(listen(fd, 0), 0);
+    for (int i = 0; i < n; i++) {
+        callers[i] = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+        ck_assert(connect(callers[i], (struct sockaddr *)&to, sizeof to) == 0 || errno == EINPROGRESS);
+    }
+    return fd;
+}
+
+static void deaf_close(int fd, const int *callers, int n)
+{
+    close(fd);
+    for (int i = 0; i < n; i++) {
+        close(callers[i]);
+    }
+}
+
+START_TEST(a_dial_nobody_answers_is_given_up)
+{
+    int callers[4];
+    struct address deaf;
+    int fd = deaf_listener(&deaf, callers, 4);
+    dial_nobody(&deaf, 20, false);
+    deaf_close(fd, callers, 4);
+}
+END_TEST
+
+static void stop_when_dialed(void *ctx, struct stream *s, bool refused)
+{
+    (void)refused;
+    *(bool *)ctx = s != NULL && strncmp(s->peer, "127.0.0.2:", strlen("127.0.0.2:")) == 0;
+    net_stop(net);
+}
+
+START_TEST(a_silent_address_does_not_hide_the_next_one)
+{
+    int callers[4];
+    struct address deaf;
+    struct net_listener *second;
+    bool is_second = false;
+    int fd = deaf_listener(&deaf, callers, 4);
+    ck_assert_int_eq(net_listen(net, &(struct address){"127.0.0.2", deaf.port}, on_accept, NULL, &second),
+                     DKV_OK);
+    ck_assert_int_eq(net_dial(net, &(struct address){TWO_NAME, deaf.port}, 500, stop_when_dialed, &is_second),
+                     DKV_OK);
+    net_run(net);
+    ck_assert(is_second);
+    deaf_close(fd, callers, 4);
+}
+END_TEST
+
+START_TEST(a_port_in_use_is_not_taken_at_another_address_of_the_name)
+{
+    struct net_listener *second = NULL;
+    struct address both = {.host = TWO_NAME, .port = at.port};
+    ck_assert_int_eq(net_listen(net, &both, on_accept, NULL, &second), DKV_ADDRESS_IN_USE);
+}
+END_TEST
+
+START_TEST(a_dial_under_way_at_the_stop_is_told)
+{
+    int callers[4];
+    struct address deaf;
+    int fd = deaf_listener(&deaf, callers, 4);
+    failed_dials = 0;
+    ck_assert_int_eq(net_dial(net, &deaf, 60000, on_dial_failed, NULL), DKV_OK);
+    ck_assert_int_eq(net_dial(net, &(struct address){"localhost", 1}, 60000, on_dial_failed, NULL), DKV_OK);
+    net_stop(net);
+    ck_assert_int_eq(failed_dials, 0);
+    net_run(net);
+    ck_assert_int_eq(failed_dials, 2);
+    ck_assert_int_eq(net_dial(net, &deaf, 60000, on_dial_failed, NULL), DKV_CANCELED);
+    deaf_close(fd, callers, 4);
+}
+END_TEST
+
+START_TEST(an_address_in_use_is_told)
+{
+    struct net_listener *second = NULL;
+    ck_assert_int_eq(net_listen(net, &at, on_accept, NULL, &second), DKV_ADDRESS_IN_USE);
+    ck_assert_ptr_null(second);
+    net_listener_close(listener);
+    ck_assert_int_eq(net_listen(net, &at, on_accept, NULL, &listener), DKV_OK); /* free at once */
+    struct address nowhere = {.host = "not a..name", .port = 1};
+    ck_assert_int_eq(net_listen(net, &nowhere, on_accept, NULL, &second), DKV_CONFIG);
+    net_listener_close(NULL);
+}
+END_TEST
+
+static rlim_t old_limit;
+static int turns;
+
+static void allow_descriptors(rlim_t n)
+{
+    struct rlimit limit;
+    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    old_limit = limit.rlim_cur;
+    limit.rlim_cur = n;
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
+}
+
+static void count_turn(void *ctx)
+{
+    (void)ctx;
+    turns++;
+}
+
+static void on_relief(void *ctx)
+{
+    (void)ctx;
+    ck_assert_int_eq(accepted, 0);
+    ck_assert_int_lt(turns, 20); /* it rests, it does not spin */
+    allow_descriptors(old_limit);
+}
+
+static void on_accept_stop(void *ctx, struct stream *s)
+{
+    on_accept(ctx, s);
+    net_stop(net);
+}
+
+START_TEST(without_descriptors_callers_wait_and_the_loop_rests)
+{
+    net_listener_close(listener);
+    ck_assert_int_eq(net_listen(net, &at, on_accept_stop, NULL, &listener), DKV_OK);
+    int caller = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(at.port)};
+    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    ck_assert_int_eq(connect(caller, (struct sockaddr *)&to, sizeof to), 0);
+    int first_free = dup(caller);
+    close(first_free);
+    allow_descriptors((rlim_t)first_free);
+    turns = 0;
+    net_on_turn(net, count_turn, NULL);
+    struct net_timer *relief = net_timer_new(net, on_relief, NULL);
+    net_timer_set(relief, net_now_ms(net) + 150);
+    net_run(net);
+    ck_assert_int_eq(accepted, 1); /* it was accepted after all */
+    net_timer_close(relief);
+    close(caller);
+}
+END_TEST
+
+/* ctx: the caller's descriptor. */
+static void stop_when_answered(void *ctx)
+{
+    char byte;
+    if (accepted > 0 || recv(*(const int *)ctx, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0) {
+        net_stop(net);
+    }
+}
+
+START_TEST(the_last_descriptors_are_not_for_callers)
+{
+    char byte;
+    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(at.port)};
+    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    int caller = socket(AF_INET, SOCK_STREAM, 0);
+    ck_assert_int_eq(connect(caller, (struct sockaddr *)&to, sizeof to), 0);
+    int first_free = dup(caller);
+    close(first_free);
+    allow_descriptors((rlim_t)first_free + NET_FILES_SPARED);
+    net_on_turn(net, stop_when_answered, &caller);
+    net_run(net);
+    allow_descriptors(old_limit);
+    ck_assert_int_eq(accepted, 0);
+    ck_assert_int_eq(recv(caller, &byte, 1, 0), 0);
+    close(caller);
+}
+END_TEST
+
+START_TEST(no_memory_neither_listens_nor_dials)
+{
+    struct net_listener *none = NULL;
+    mem_fail_after(0);
+    dkv_err listened = net_listen(net, &at, on_accept, NULL, &none);
+    dkv_err dialed = net_dial(net, &at, 100, on_dialed, NULL);
+    mem_fail_after(1);
+    dkv_err later = net_dial(net, &at, 100, on_dial_failed, NULL); /* the stream fails, not the dial */
+    mem_fail_after(-1);
+    ck_assert_int_eq(listened, DKV_NO_MEMORY);
+    ck_assert_int_eq(dialed, DKV_NO_MEMORY);
+    ck_assert_int_eq(later, DKV_OK);
+    failed_dials = 0;
+    net_run(net);
+    ck_assert_int_eq(failed_dials, 1);
+}
+END_TEST
+
+Suite *dial_suite(void)
+{
+    Suite *s = suite_create("dial");
+    TCase *t = tcase_create("dial");
+    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_set_timeout(t, 30);
+    tcase_add_test(t, a_name_is_resolved);
+    tcase_add_test(t, a_refused_dial_is_told_once_and_as_such);
+    tcase_add_test(t, every_address_of_a_name_must_refuse);
+    tcase_add_test(t, a_bad_name_is_a_failed_dial);
+    tcase_add_test(t, a_lookup_may_take_longer_than_a_dial);
+    tcase_add_test(t, a_name_nobody_answers_for_does_not_keep_others_waiting);
+    tcase_add_test(t, a_dial_nobody_answers_is_given_up);
+    tcase_add_test(t, a_silent_address_does_not_hide_the_next_one);
+    tcase_add_test(t, a_port_in_use_is_not_taken_at_another_address_of_the_name);
+    tcase_add_test(t, a_dial_under_way_at_the_stop_is_told);
+    tcase_add_test(t, an_address_in_use_is_told);
+    tcase_add_test(t, without_descriptors_callers_wait_and_the_loop_rests);
+    tcase_add_test(t, the_last_descriptors_are_not_for_callers);
+    tcase_add_test(t, no_memory_neither_listens_nor_dials);
+    suite_add_tcase(s, t);
+    return s;
+}
