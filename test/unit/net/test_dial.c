@@ -20,14 +20,37 @@ Suite *dial_suite(void);
 static struct net *net;
 static struct address at;
 static struct net_listener *listener;
-static int accepted; /* callers */
-static int reached;  /* dials that came to the listener */
+
+/* One end of a connection: how often it was opened, and told of its close. */
+static struct end {
+    int opened;
+    int closed;
+} server, client;
+
+static void (*on_both)(void); /* called when both ends are there */
+
+static void end_on_close(struct stream *s, dkv_err err)
+{
+    (void)err;
+    ((struct end *)s->owner)->closed++;
+}
+
+static void end_take(struct end *e, struct stream *s)
+{
+    static const struct stream_events events = {.on_close = end_on_close};
+    ck_assert(strncmp(s->peer, "127.0.0.1:", strlen("127.0.0.1:")) == 0);
+    s->owner = e;
+    s->events = &events;
+    e->opened++;
+    if (server.opened > 0 && client.opened > 0) {
+        on_both();
+    }
+}
 
 static void on_accept(void *ctx, struct stream *s)
 {
     (void)ctx;
-    ck_assert(strncmp(s->peer, "127.0.0.", strlen("127.0.0.")) == 0);
-    accepted++;
+    end_take(&server, s);
 }
 
 static void on_dialed(void *ctx, struct stream *s, bool refused)
@@ -38,7 +61,11 @@ static void on_dialed(void *ctx, struct stream *s, bool refused)
     snprintf(peer, sizeof peer, "127.0.0.1:%u", (unsigned)at.port);
     ck_assert_ptr_nonnull(s);
     ck_assert_str_eq(s->peer, peer);
-    reached++;
+    end_take(&client, s);
+}
+
+static void stop(void)
+{
     net_stop(net);
 }
 
@@ -47,8 +74,9 @@ static void setup(void)
     net = fixture_loop();
     fixture_port(&at);
     ck_assert_int_eq(net_listen(net, &at, on_accept, NULL, &listener), DKV_OK);
-    accepted = 0;
-    reached = 0;
+    on_both = stop;
+    server = (struct end){0};
+    client = (struct end){0};
 }
 
 static void teardown(void)
@@ -62,7 +90,7 @@ START_TEST(a_name_is_resolved)
     struct address by_name = {.host = "localhost", .port = at.port};
     ck_assert_int_eq(net_dial(net, &by_name, 5000, on_dialed, NULL), DKV_OK);
     net_run(net);
-    ck_assert_int_eq(reached, 1);
+    ck_assert_int_eq(client.closed, 1);
 }
 END_TEST
 
@@ -148,25 +176,26 @@ START_TEST(a_lookup_may_take_longer_than_a_dial)
     net_timer_set(net_timer_new(net, slow_answer, NULL), net_now_ms(net) + 700);
     ck_assert_int_eq(net_dial(net, &slow, 500, on_dialed, NULL), DKV_OK);
     net_run(net);
-    ck_assert_int_eq(reached, 1);
+    ck_assert_int_eq(client.closed, 1);
 }
 END_TEST
 
-static void on_dialed_answer(void *ctx, struct stream *s, bool refused)
+static void stop_and_answer(void)
 {
-    on_dialed(ctx, s, refused);
+    stop();
     sem_post(&slow_answers); /* the loop ends only after the lookup */
 }
 
 START_TEST(a_name_nobody_answers_for_does_not_keep_others_waiting)
 {
+    on_both = stop_and_answer;
     sem_init(&slow_answers, 0, 0);
     struct address slow = {.host = SLOW_NAME, .port = at.port};
     struct address quick = {.host = "localhost", .port = at.port};
     ck_assert_int_eq(net_dial(net, &slow, 10, on_dial_failed, NULL), DKV_OK);
-    ck_assert_int_eq(net_dial(net, &quick, 5000, on_dialed_answer, NULL), DKV_OK);
+    ck_assert_int_eq(net_dial(net, &quick, 5000, on_dialed, NULL), DKV_OK);
     net_run(net);
-    ck_assert_int_eq(reached, 1);
+    ck_assert_int_eq(client.closed, 1);
 }
 END_TEST
 
@@ -287,7 +316,7 @@ static void count_turn(void *ctx)
 static void on_relief(void *ctx)
 {
     (void)ctx;
-    ck_assert_int_eq(accepted, 0);
+    ck_assert_int_eq(server.opened, 0);
     ck_assert_int_lt(turns, 20); /* it rests, it does not spin */
     allow_descriptors(old_limit);
 }
@@ -314,7 +343,7 @@ START_TEST(without_descriptors_callers_wait_and_the_loop_rests)
     struct net_timer *relief = net_timer_new(net, on_relief, NULL);
     net_timer_set(relief, net_now_ms(net) + 150);
     net_run(net);
-    ck_assert_int_eq(accepted, 1); /* it was accepted after all */
+    ck_assert_int_eq(server.closed, 1); /* it was accepted after all */
     net_timer_close(relief);
     close(caller);
 }
@@ -324,7 +353,7 @@ END_TEST
 static void stop_when_answered(void *ctx)
 {
     char byte;
-    if (accepted > 0 || recv(*(const int *)ctx, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0) {
+    if (server.opened > 0 || recv(*(const int *)ctx, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0) {
         net_stop(net);
     }
 }
@@ -342,7 +371,7 @@ START_TEST(the_last_descriptors_are_not_for_callers)
     net_on_turn(net, stop_when_answered, &caller);
     net_run(net);
     allow_descriptors(old_limit);
-    ck_assert_int_eq(accepted, 0);
+    ck_assert_int_eq(server.opened, 0);
     ck_assert_int_eq(recv(caller, &byte, 1, 0), 0);
     close(caller);
 }
