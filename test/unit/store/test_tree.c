@@ -15,7 +15,8 @@ Suite *tree_suite(void);
 #define TWIN_KEY_BYTES 20u
 #define TWIN_VIEWS     4u
 
-/* The naive twin: entries in order, found by walking halves, moved by memmove. */
+/* The naive twin: entries in order, found by walking halves, moved one by one, for the memmove() of
+ * AddressSanitizer goes byte by byte. */
 struct entry {
     uint8_t key[TWIN_KEY_BYTES];
     uint8_t len;
@@ -57,7 +58,9 @@ static void twin_put(struct twin *w, struct slice key, uint64_t id)
     size_t at = twin_seek(w, key);
     if (!twin_has(w, at, key)) {
         ensure(w->n < TWIN_KEYS_MAX);
-        memmove(&w->entries[at + 1], &w->entries[at], (w->n - at) * sizeof w->entries[0]);
+        for (size_t i = w->n; i > at; i--) {
+            w->entries[i] = w->entries[i - 1];
+        }
         memcpy(w->entries[at].key, key.data, key.len);
         w->entries[at].len = (uint8_t)key.len;
         w->n++;
@@ -72,7 +75,9 @@ static bool twin_del(struct twin *w, struct slice key)
         return false;
     }
     w->n--;
-    memmove(&w->entries[at], &w->entries[at + 1], (w->n - at) * sizeof w->entries[0]);
+    for (size_t i = at; i < w->n; i++) {
+        w->entries[i] = w->entries[i + 1];
+    }
     return true;
 }
 

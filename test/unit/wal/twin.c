@@ -7,9 +7,10 @@
 
 /* ---- the list ---------------------------------------------------------------------------------------- */
 
+/* Behind the last entry there is never one. */
 static void sum_cut(struct sum_group *g, uint64_t from)
 {
-    for (uint64_t i = from; i < INDEX_MOST; i++) {
+    for (uint64_t i = from; i <= g->last; i++) {
         g->terms[i] = 0;
     }
     g->last = from - 1;
