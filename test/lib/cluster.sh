@@ -188,7 +188,10 @@ node_wait() { # NAME SECONDS
 }
 
 # A zombie is gone, too: only we keep it, until wait reads its exit code.
-process_is_gone() { ! kill -0 "$1" 2>/dev/null || [[ $(sed 's/.*) \(.\).*/\1/' "/proc/$1/stat" 2>/dev/null) == [ZX] ]]; }
+process_is_gone() { # PID
+    local stat
+    ! read -r stat 2>/dev/null <"/proc/$1/stat" || [[ ${stat##*) } == [ZX]* ]]
+}
 
 node_stop() { # NAME
     node_signal TERM "$1"
@@ -360,19 +363,23 @@ replicas_of() { ctl ring locate "$1" -o json | sed -nE 's/.*"replicas":\[([^]]*)
 
 # One key per shard: KEY_OF[SHARD]. Where a key lives never changes in these tests.
 cluster_find_keys() {
-    local i shard
+    local i=0 last places place
     declare -gA KEY_OF=()
-    for ((i = 0; ${#KEY_OF[@]} < SHARDS && i < 64 * SHARDS; i++)); do
-        shard=$(shard_of "probe-$i")
-        [[ -n $shard ]] || fail "ring locate probe-$i says no shard"
-        [[ -n ${KEY_OF[$shard]:-} ]] || KEY_OF[$shard]=probe-$i
+    while ((${#KEY_OF[@]} < SHARDS && i < 64 * SHARDS)); do
+        last=$((i + 4 * SHARDS - 1))
+        places=$(seq -f 'ring locate probe-%.0f' "$i" "$last" | ctl -o json) || fail "probe-$i to probe-$last are not found"
+        while read -r place; do
+            [[ $place =~ \"shard\":([0-9]+) ]] || fail "ring locate probe-$i says no shard"
+            : "${KEY_OF[${BASH_REMATCH[1]}]:=probe-$i}"
+            i=$((i + 1))
+        done <<<"$places"
     done
     [[ ${#KEY_OF[@]} -eq SHARDS ]] || fail "keys were found for ${#KEY_OF[@]} of $SHARDS shards only"
 }
 
 # --- expecting ------------------------------------------------------------------------------------------------
 
-now_ms() { echo $(($(date +%s%N) / 1000000)); }
+now_ms() { echo $((${EPOCHREALTIME//[!0-9]/} / 1000)); }
 
 # Try COMMAND every 20 ms until it succeeds.
 wait_until() { # SECONDS WHAT COMMAND...
