@@ -363,16 +363,12 @@ replicas_of() { ctl ring locate "$1" -o json | sed -nE 's/.*"replicas":\[([^]]*)
 
 # One key per shard: KEY_OF[SHARD]. Where a key lives never changes in these tests.
 cluster_find_keys() {
-    local i=0 last places place
+    local i shard
     declare -gA KEY_OF=()
-    while ((${#KEY_OF[@]} < SHARDS && i < 64 * SHARDS)); do
-        last=$((i + 4 * SHARDS - 1))
-        places=$(seq -f 'ring locate probe-%.0f' "$i" "$last" | ctl -o json) || fail "probe-$i to probe-$last are not found"
-        while read -r place; do
-            [[ $place =~ \"shard\":([0-9]+) ]] || fail "ring locate probe-$i says no shard"
-            : "${KEY_OF[${BASH_REMATCH[1]}]:=probe-$i}"
-            i=$((i + 1))
-        done <<<"$places"
+    for ((i = 0; ${#KEY_OF[@]} < SHARDS && i < 64 * SHARDS; i++)); do
+        shard=$(shard_of "probe-$i")
+        [[ -n $shard ]] || fail "ring locate probe-$i says no shard"
+        [[ -n ${KEY_OF[$shard]:-} ]] || KEY_OF[$shard]=probe-$i
     done
     [[ ${#KEY_OF[@]} -eq SHARDS ]] || fail "keys were found for ${#KEY_OF[@]} of $SHARDS shards only"
 }
