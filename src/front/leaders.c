@@ -1,6 +1,7 @@
 /* leaders.c - see leaders.h. */
 #include "front/leaders.h"
 
+#include "base/deadline.h"
 #include "front/admit.h"
 #include "front/router_internal.h"
 #include "proto/shard_view.h"
@@ -40,6 +41,15 @@ static void leaders_follow_transfer(struct router_call *call, uint32_t to)
     }
 }
 
+/* A leader is ready when a majority has answered it. The others are given their time before they are called
+ * silent. */
+static bool leaders_awaits_followers(const struct router_call *call)
+{
+    const struct router *r = call->router;
+    uint64_t since_ms = replica_leads_since(node_replica(r->config.node, call->shard));
+    return router_now(r) < deadline_earlier(since_ms + r->config.election_ms, call->patience_ms);
+}
+
 static void leaders_begin_transfer(struct router_call *call, uint32_t to)
 {
     dkv_err err = node_transfer(call->router->config.node, call->shard, to);
@@ -51,6 +61,8 @@ static void leaders_begin_transfer(struct router_call *call, uint32_t to)
         router_fail(call, DKV_BAD_REQUEST, "that node has no voting replica of the shard");
     } else if (err == DKV_NO_SPACE) {
         router_fail(call, err, "the disk of that node is full (--disk-floor)");
+    } else if (err == DKV_UNAVAILABLE && to != 0 && leaders_awaits_followers(call)) {
+        router_wait(call);
     } else if (err == DKV_UNAVAILABLE) {
         router_fail(call, err,
                     to != 0 ? "that node is down or silent, or its replica far behind"
@@ -75,12 +87,14 @@ void leaders_transfer(struct router_call *call)
     }
     if (call->begun) {
         leaders_follow_transfer(call, to);
-    } else if (to == node_self(n) && leaders_leads(call)) {
-        router_answer(call, &reply);
-    } else if (leaders_leads(call)) {
-        leaders_begin_transfer(call, to);
-    } else {
+    } else if (!leaders_leads(call)) {
         router_pass_on(call);
+    } else if (replica_status(node_replica(n, call->shard))->transferring) {
+        router_again(call, DKV_NOT_LEADER); /* whoever leads after that is asked */
+    } else if (to == node_self(n)) {
+        router_answer(call, &reply);
+    } else {
+        leaders_begin_transfer(call, to);
     }
 }
 

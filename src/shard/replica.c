@@ -468,6 +468,11 @@ struct state *replica_state(struct replica *r)
     return r->image.state;
 }
 
+uint64_t replica_leads_since(const struct replica *r)
+{
+    return r->leads_since_ms;
+}
+
 bool replica_votes(const struct replica *r)
 {
     struct members members;

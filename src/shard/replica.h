@@ -212,6 +212,7 @@ uint32_t replica_shard(const struct replica *r);
 uint64_t replica_self(const struct replica *r);
 bool replica_votes(const struct replica *r); /* by its own log; one that is being filled does not */
 const struct group_status *replica_status(const struct replica *r); /* as of the last event */
+uint64_t replica_leads_since(const struct replica *r);              /* ms: when it last became ready */
 struct group *replica_group(struct replica *r);
 struct state *replica_state(struct replica *r);   /* NULL for the meta group */
 uint64_t replica_memory(const struct replica *r); /* about what log and, at its last turn, state took */

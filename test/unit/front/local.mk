@@ -26,6 +26,7 @@ test_front_SOURCES = \
 	test/unit/front/test_lives.c \
 	test/unit/front/test_many.c \
 	test/unit/front/test_metrics.c \
+	test/unit/front/test_moments.c \
 	test/unit/front/test_once.c \
 	test/unit/front/test_ops.c \
 	test/unit/front/test_request_log.c \

@@ -14,6 +14,7 @@ Suite *door_suite(void);
 Suite *flood_suite(void);
 Suite *many_suite(void);
 Suite *metrics_suite(void);
+Suite *moments_suite(void);
 Suite *once_suite(void);
 Suite *request_log_suite(void);
 Suite *ops_suite(void);

@@ -1,0 +1,210 @@
+/* test_moments.c - requests that begin at every millisecond of a change of leader, at every node. */
+#include "unit/front/ask.h"
+#include "unit/front/say.h"
+#include "unit/front/suites.h"
+
+#include <stdio.h>
+
+#define NODES        4u /* n1, n2 and n3 have the replicas of both groups */
+#define SHARD        1u
+#define WRITE_MS     5u  /* a vote takes its time */
+#define HAND_OVER_MS 30u /* by then the heir leads, */
+#define FAILOVER_MS  40u /* and whoever follows a dead leader */
+
+enum part {
+    HEIR,
+    THIRD,
+    OUTSIDER, /* has no replica */
+    OLD_LEADER,
+    PARTS
+};
+
+static struct world *running_slowly(void)
+{
+    struct world *w = running(NODES, 1);
+    struct request p = put("k", "v");
+    struct asked a;
+    ask(w, 1, &p, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    ck_assert_ptr_null(map_replica_on(map_shard(w->map, SHARD), NODES));
+    net_sim_calm(w->net); /* else a few late votes take as long as a request waits for a leader here */
+    for (uint32_t node = 1; node <= NODES; node++) {
+        w->hosts[node].write_ms = WRITE_MS;
+    }
+    return w;
+}
+
+/* The node that plays it when a leadership leaves that one. */
+static uint32_t node_as(enum part part, uint32_t leader)
+{
+    uint32_t nodes[PARTS] = {
+        [HEIR] = leader % 3 + 1, [THIRD] = (leader + 1) % 3 + 1, [OUTSIDER] = NODES, [OLD_LEADER] = leader};
+    return nodes[part];
+}
+
+static uint32_t settled_leader(struct world *w)
+{
+    pass_ms(w, WORLD_ELECTION_MS);
+    ck_assert_uint_ne(world_leader(w, SHARD), 0);
+    return world_leader(w, SHARD);
+}
+
+/* Returns the old leader. */
+static uint32_t begin_hand_over(struct world *w)
+{
+    uint32_t from = settled_leader(w);
+    ck_assert_int_eq(node_transfer(w->hosts[from].node, SHARD, node_as(HEIR, from)), DKV_OK);
+    return from;
+}
+
+/* ---- what leaves the leaders where they are ----------------------------------------------------------- */
+
+static const struct asking {
+    struct request q; /* without its slices */
+    const char *key;  /* NULL: a new one each time */
+    const char *value;
+    void (*body)(struct buf *out, const char *value);
+    const char *want; /* how the answer begins */
+} askings[] = {
+    {{.op = OP_HELLO}, "", "", NULL, "ok"},
+    {{.op = OP_GET}, "k", "", NULL, "ok v v1"},
+    {{.op = OP_PUT, .condition = CONDITION_ABSENT}, NULL, "v", NULL, "ok v1"},
+    {{.op = OP_DELETE}, NULL, "", NULL, "!10"},
+    {{.op = OP_SCAN}, "k", "", NULL, "k=v"},
+    {{.op = OP_STATUS}, "", "", NULL, "ok"},
+    {{.op = OP_MEMBERS}, "", "", NULL, "ok"},
+    {{.op = OP_RING}, "", "", NULL, "ok"},
+    {{.op = OP_HEALTH}, "", "", NULL, "ok"},
+    {{.op = OP_READ_INDEX, .shard = SHARD}, "", "", NULL, "ok"},
+    {{.op = OP_SNAPSHOT}, "", "", NULL, "ok"},
+    {{.op = OP_INCR, .delta = 1}, NULL, "", NULL, "ok 1 v1"},
+    {{.op = OP_TOUCH}, "k", "", NULL, "ok v1"},
+    {{.op = OP_DELETE_PREFIX, .shard = SHARD}, "none", "", NULL, "ok"},
+    {{.op = OP_TXN}, "", "k is v | put t 1, get k |", txn_body, "then . v"},
+    {{.op = OP_MGET}, "", "k none", mget_body, "then v !10"},
+    {{.op = OP_MPUT}, "", "a=1 b=2", mput_body, "then . ."},
+    {{.op = OP_WATCH}, "k", "", NULL, "ok"},
+    {{.op = OP_LOCK, .ttl_ms = 1000}, NULL, "", NULL, "ok"},
+    {{.op = OP_METRICS}, "", "", NULL, "ok"},
+};
+
+#define ASKINGS (sizeof askings / sizeof askings[0])
+
+/* All at once. */
+static void ask_everything(struct world *w, uint32_t node, unsigned after_ms)
+{
+    struct {
+        struct said said;
+        struct buf body;
+        char key[32];
+    } calls[ASKINGS] = {0};
+    for (size_t i = 0; i < ASKINGS; i++) {
+        const struct asking *k = &askings[i];
+        struct request q = k->q;
+        snprintf(calls[i].key, sizeof calls[i].key, "new-%u-%zu", after_ms, i);
+        q.key = slice_str(k->key == NULL ? calls[i].key : k->key);
+        q.value = slice_str(k->value);
+        if (k->body != NULL) {
+            k->body(&calls[i].body, k->value);
+            q.value = buf_slice(&calls[i].body);
+        }
+        say_begin(w, node, &q, &calls[i].said);
+    }
+    for (size_t i = 0; i < ASKINGS; i++) {
+        struct said *s = &calls[i].said;
+        say_wait(w, s);
+        ck_assert_msg(strncmp(s->text, askings[i].want, strlen(askings[i].want)) == 0,
+                      "%s at n%u after %u ms: %s", op_name(askings[i].q.op), node, after_ms, s->text);
+        said_fini(s);
+        buf_fini(&calls[i].body);
+    }
+}
+
+START_TEST(everything_is_served_at_any_moment_of_a_hand_over)
+{
+    struct world *w = running_slowly();
+    for (unsigned after_ms = 0; after_ms < HAND_OVER_MS; after_ms++) {
+        uint32_t from = begin_hand_over(w);
+        pass_ms(w, after_ms);
+        ask_everything(w, node_as((enum part)_i, from), after_ms);
+    }
+    world_free(w);
+}
+END_TEST
+
+START_TEST(everything_is_served_at_any_moment_of_a_failover)
+{
+    struct world *w = running_slowly();
+    for (unsigned after_ms = 0; after_ms < FAILOVER_MS; after_ms++) {
+        uint32_t dead = settled_leader(w);
+        world_kill(w, dead, false);
+        pass_ms(w, after_ms);
+        ask_everything(w, node_as((enum part)_i, dead), after_ms);
+        world_start(w, dead);
+    }
+    world_free(w);
+}
+END_TEST
+
+/* ---- transfers ---------------------------------------------------------------------------------------- */
+
+static const char *transfer(struct world *w, uint32_t node, uint32_t to, struct said *s)
+{
+    struct request q = {.op = OP_TRANSFER, .shard = SHARD, .key = slice_str(map_node(w->map, to)->name)};
+    return say(w, node, &q, s);
+}
+
+static void transfer_during_hand_over(struct world *w, enum part asked, enum part named, unsigned after_ms)
+{
+    struct said s = {0};
+    uint32_t from = begin_hand_over(w);
+    uint32_t to = node_as(named, from);
+    struct host *third = &w->hosts[node_as(THIRD, from)];
+    third->write_ms = UINT64_C(4) * WRITE_MS; /* the heir is ready before it has heard from this one */
+    pass_ms(w, after_ms);
+    transfer(w, node_as(asked, from), to, &s);
+    ck_assert_msg(s.err == DKV_OK, "to part %d after %u ms: %s", (int)named, after_ms, s.text);
+    ck_assert_msg(settled_leader(w) == to, "to part %d after %u ms: another leads", (int)named, after_ms);
+    third->write_ms = WRITE_MS;
+    said_fini(&s);
+}
+
+START_TEST(a_transfer_has_the_last_word_at_any_moment_of_a_hand_over)
+{
+    struct world *w = running_slowly();
+    for (unsigned after_ms = 0; after_ms < HAND_OVER_MS; after_ms++) {
+        transfer_during_hand_over(w, (enum part)_i, HEIR, after_ms);
+        transfer_during_hand_over(w, (enum part)_i, THIRD, after_ms);
+        transfer_during_hand_over(w, (enum part)_i, OLD_LEADER, after_ms);
+    }
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_new_leader_says_in_time_that_a_node_is_silent)
+{
+    struct world *w = running_slowly();
+    struct said s = {0};
+    uint32_t from = settled_leader(w);
+    world_sleep(w, node_as(THIRD, from), 10000);
+    ck_assert_uint_eq(begin_hand_over(w), from);
+    ck_assert_str_eq(transfer(w, node_as(_i == 0 ? HEIR : OLD_LEADER, from), node_as(THIRD, from), &s),
+                     "!30 that node is down or silent, or its replica far behind");
+    ck_assert_uint_eq(world_leader(w, SHARD), node_as(HEIR, from));
+    said_fini(&s);
+    world_free(w);
+}
+END_TEST
+
+Suite *moments_suite(void)
+{
+    Suite *s = suite_create("moments");
+    TCase *t = tcase_create("moments");
+    tcase_set_timeout(t, 120);
+    tcase_add_loop_test(t, everything_is_served_at_any_moment_of_a_hand_over, 0, PARTS);
+    tcase_add_loop_test(t, everything_is_served_at_any_moment_of_a_failover, 0, OLD_LEADER);
+    tcase_add_loop_test(t, a_transfer_has_the_last_word_at_any_moment_of_a_hand_over, 0, PARTS);
+    tcase_add_loop_test(t, a_new_leader_says_in_time_that_a_node_is_silent, 0, 2);
+    suite_add_tcase(s, t);
+    return s;
+}
