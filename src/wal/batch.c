@@ -101,6 +101,19 @@ bool batch_decode(struct slice at, uint32_t seed, uint64_t generation, struct ba
            out->synced_through < out->number;
 }
 
+bool batch_find(struct slice at, uint64_t *offset, uint32_t seed, uint64_t generation,
+                struct batch_header *out)
+{
+    for (uint64_t i = *offset; i + BATCH_HEAD_BYTES <= at.len; i += 8) {
+        bool may_be = at.data[i] == (uint8_t)BATCH_MAGIC; /* most of a whole segment may be looked through */
+        if (may_be && batch_decode(slice_of(at.data + i, at.len - i), seed, generation, out)) {
+            *offset = i;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool batch_resembles(struct slice at, uint64_t generation)
 {
     struct reader r = reader_of(at);

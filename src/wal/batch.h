@@ -44,6 +44,11 @@ void batch_finish(struct buf *b, const struct batch_header *h, uint32_t seed);
  * at. */
 bool batch_decode(struct slice at, uint32_t seed, uint64_t generation, struct batch_header *out) MUST_CHECK;
 
+/* The same of the first such header in at that begins at *offset or a multiple of 8 behind it; *offset
+ * becomes its place. */
+bool batch_find(struct slice at, uint64_t *offset, uint32_t seed, uint64_t generation,
+                struct batch_header *out) MUST_CHECK;
+
 /* For a message only: do the bytes at at look like a header of this segment, be it damaged? */
 bool batch_resembles(struct slice at, uint64_t generation);
 

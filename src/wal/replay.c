@@ -317,10 +317,9 @@ static dkv_err replay_batch(struct replay *r, const struct batch_header *h, uint
  * or above durable? */
 static bool replay_has_claim(const struct replay *r, uint64_t generation, uint64_t from, uint64_t number)
 {
-    for (uint64_t at = from; at + BATCH_HEAD_BYTES <= r->image.len; at += 8) {
-        struct batch_header h;
-        struct slice rest = slice_of(r->image.data + at, r->image.len - at);
-        if (batch_decode(rest, r->seed, generation, &h) && h.synced_through >= number) {
+    struct batch_header h;
+    for (uint64_t at = from; batch_find(buf_slice(&r->image), &at, r->seed, generation, &h); at += 8) {
+        if (h.synced_through >= number) {
             return true;
         }
     }

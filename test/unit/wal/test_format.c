@@ -99,6 +99,29 @@ START_TEST(a_batch_is_of_one_owner_and_one_segment_and_no_flip_passes)
 }
 END_TEST
 
+START_TEST(a_batch_is_found_behind_damaged_ones_up_to_the_last_byte)
+{
+    struct batch_header back;
+    struct buf b = {0};
+    struct buf image = {0};
+    batch_begin(&b);
+    batch_finish(&b, &(struct batch_header){.generation = 5, .number = 9}, 1);
+    buf_put(&image, buf_slice(&b));
+    buf_put(&image, slice_of(b.data, 8));
+    buf_put(&image, buf_slice(&b));
+    uint64_t at = 0;
+    ck_assert(batch_find(buf_slice(&image), &at, 1, 5, &back));
+    ck_assert_uint_eq(at, 0);
+    at = 8;
+    ck_assert(!batch_find(slice_of(image.data, image.len - 1), &at, 1, 5, &back));
+    ck_assert(batch_find(buf_slice(&image), &at, 1, 5, &back));
+    ck_assert_uint_eq(at, image.len - BATCH_HEAD_BYTES);
+    ck_assert_uint_eq(back.number, 9);
+    buf_fini(&image);
+    buf_fini(&b);
+}
+END_TEST
+
 START_TEST(records_of_every_length_return_as_they_went)
 {
     static const uint8_t bytes[40] = "forty bytes at most, the last ones zero";
@@ -258,6 +281,7 @@ Suite *format_suite(void)
     tcase_add_test(t, only_names_of_segments_are_names_of_segments);
     tcase_add_test(t, a_segment_header_returns_as_it_went_and_no_flip_passes);
     tcase_add_test(t, a_batch_is_of_one_owner_and_one_segment_and_no_flip_passes);
+    tcase_add_test(t, a_batch_is_found_behind_damaged_ones_up_to_the_last_byte);
     tcase_add_test(t, records_of_every_length_return_as_they_went);
     tcase_add_test(t, marks_replicas_and_floors_return_as_they_went);
     tcase_add_test(t, a_packed_batch_returns_as_it_went_and_no_flip_passes);
