@@ -244,7 +244,7 @@ cluster_wait_spread() {
 }
 
 all_lead_their_share() {
-    (($(ctl -t 2s leader list -o raw 2>/dev/null | awk '$2 == $3' | wc -l) == SHARDS))
+    (($(look -t 2s leader list -o raw 2>/dev/null | awk '$2 == $3' | wc -l) == SHARDS))
 }
 
 leads_something() { shard_table 2>/dev/null | awk '{ print $2 }' | grep -qx "$1"; } # NAME
@@ -304,6 +304,10 @@ ctl() { "$BIN/dkvctl" -e "$ENDPOINTS" "$@"; }                     # any node
 ctl_at() { "$BIN/dkvctl" -e "$(client_of "$1")" "${@:2}"; }       # NAME ARGS...: this node first
 ctl_but() { "$BIN/dkvctl" -e "$(endpoints_but "$1")" "${@:2}"; }  # NAME ARGS...: through all others
 
+# For what a script has to know in order to go on, and does not test. It asks thousands of times, and sanitizers make the
+# start of a program ten times as long: DKV_TEST_LOOK may name a dkvctl without them.
+look() { "${DKV_TEST_LOOK:-$BIN/dkvctl}" -e "$ENDPOINTS" "$@"; }
+
 endpoints_but() { # NAME
     local name list=
     for name in "${NAMES[@]}"; do
@@ -323,7 +327,7 @@ json_field() { sed -nE 's/.*"'"$1"'":("([^"]*)"|([^,}]*)).*/\2\3/p' | head -n 1;
 
 # "SHARD LEADER COMMIT" per line; LEADER is - when there is none.
 shard_table() {
-    ctl -t 2s status -o json | sed 's/{"id":/\n&/g' |
+    look -t 2s status -o json | sed 's/{"id":/\n&/g' |
         sed -nE 's/^\{"id":([0-9]+),"leader":("([^"]*)"|null)?.*"commit":([0-9]+|null).*/\1 \3 \4/p' |
         awk 'NF == 3 { print } NF == 2 { print $1, "-", $2 }'
 }
@@ -346,7 +350,7 @@ memory_reset() { # NAME...
     done
 }
 
-shard_of() { ctl ring locate "$1" -o json | json_field shard; } # KEY
+shard_of() { look ring locate "$1" -o json | json_field shard; } # KEY
 
 # Right after its start a node that is asked knows none yet.
 leader_of() { # KEY
@@ -355,11 +359,11 @@ leader_of() { # KEY
     printf '%s\n' "$leader"
 }
 leader_is_known() { # KEY; leaves it in leader
-    leader=$(ctl ring locate "$1" -o json | json_field leader)
+    leader=$(look ring locate "$1" -o json | json_field leader)
     [[ -n $leader && $leader != null ]]
 }
 
-replicas_of() { ctl ring locate "$1" -o json | sed -nE 's/.*"replicas":\[([^]]*)\].*/\1/p' | tr -d '"' | tr ',' ' '; }
+replicas_of() { look ring locate "$1" -o json | sed -nE 's/.*"replicas":\[([^]]*)\].*/\1/p' | tr -d '"' | tr ',' ' '; }
 
 # One key per shard: KEY_OF[SHARD]. Where a key lives never changes in these tests.
 cluster_find_keys() {
