@@ -274,7 +274,7 @@ static void socket_on_resolve(uv_getaddrinfo_t *req, int status, struct addrinfo
     struct client_socket *s = CONTAINER(req, struct client_socket, resolve);
     s->resolving = false;
     s->found = found;
-    for (; found != NULL; found = found->ai_next) {
+    for (s->addresses = 0; found != NULL; found = found->ai_next) {
         s->addresses++;
     }
     s->err = status < 0 ? status : UV_EAI_NODATA;
