@@ -40,6 +40,10 @@ int __real_fsync(int fd);
 int __wrap_fsync(int fd);
 bool __real_batch_decode(struct slice at, uint32_t seed, uint64_t generation, struct batch_header *out);
 bool __wrap_batch_decode(struct slice at, uint32_t seed, uint64_t generation, struct batch_header *out);
+bool __real_batch_find(struct slice at, uint64_t *offset, uint32_t seed, uint64_t generation,
+                       struct batch_header *out);
+bool __wrap_batch_find(struct slice at, uint64_t *offset, uint32_t seed, uint64_t generation,
+                       struct batch_header *out);
 bool __real_batch_has_body(struct slice at, const struct batch_header *h);
 bool __wrap_batch_has_body(struct slice at, const struct batch_header *h);
 
@@ -106,6 +110,12 @@ bool __wrap_batch_decode(struct slice at, uint32_t seed, uint64_t generation, st
     bool good = damaged != generation && __real_batch_decode(at, seed, generation, out);
     damaged = good || !broken("journal") ? damaged : generation;
     return good;
+}
+
+bool __wrap_batch_find(struct slice at, uint64_t *offset, uint32_t seed, uint64_t generation,
+                       struct batch_header *out)
+{
+    return damaged != generation && __real_batch_find(at, offset, seed, generation, out);
 }
 
 bool __wrap_batch_has_body(struct slice at, const struct batch_header *h)
