@@ -305,7 +305,7 @@ ctl_at() { "$BIN/dkvctl" -e "$(client_of "$1")" "${@:2}"; }       # NAME ARGS...
 ctl_but() { "$BIN/dkvctl" -e "$(endpoints_but "$1")" "${@:2}"; }  # NAME ARGS...: through all others
 
 # For what a script has to know in order to go on, and does not test. It asks thousands of times, and sanitizers make the
-# start of a program ten times as long: DKV_TEST_LOOK may name a dkvctl without them.
+# start of a program five times as long: DKV_TEST_LOOK may name a dkvctl without them.
 look() { "${DKV_TEST_LOOK:-$BIN/dkvctl}" -e "$ENDPOINTS" "$@"; }
 
 endpoints_but() { # NAME

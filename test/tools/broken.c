@@ -107,7 +107,7 @@ static uint64_t damaged;
 
 bool __wrap_batch_decode(struct slice at, uint32_t seed, uint64_t generation, struct batch_header *out)
 {
-    bool good = damaged != generation && __real_batch_decode(at, seed, generation, out);
+    bool good = __real_batch_decode(at, seed, generation, out);
     damaged = good || !broken("journal") ? damaged : generation;
     return good;
 }

@@ -255,3 +255,17 @@ void mput_body(struct buf *out, const char *puts)
 {
     say_many(out, puts, TXN_PUT);
 }
+
+struct slice value_for(enum op op, const char *text, struct buf *body)
+{
+    if (op == OP_TXN) {
+        txn_body(body, text);
+    } else if (op == OP_MGET) {
+        mget_body(body, text);
+    } else if (op == OP_MPUT) {
+        mput_body(body, text);
+    } else {
+        return slice_str(text);
+    }
+    return buf_slice(body);
+}

@@ -39,4 +39,7 @@ void mget_body(struct buf *out, const char *keys);
 void mput_body(struct buf *out, const char *puts);
 void txn_body(struct buf *out, const char *text);
 
+/* The value of a request: the text, or, if that operation has a body, the one written for it to body. */
+struct slice value_for(enum op op, const char *text, struct buf *body);
+
 #endif

@@ -63,29 +63,28 @@ static const struct asking {
     struct request q; /* without its slices */
     const char *key;  /* NULL: a new one each time */
     const char *value;
-    void (*body)(struct buf *out, const char *value);
     const char *want; /* how the answer begins */
 } askings[] = {
-    {{.op = OP_HELLO}, "", "", NULL, "ok"},
-    {{.op = OP_GET}, "k", "", NULL, "ok v v1"},
-    {{.op = OP_PUT, .condition = CONDITION_ABSENT}, NULL, "v", NULL, "ok v1"},
-    {{.op = OP_DELETE}, NULL, "", NULL, "!10"},
-    {{.op = OP_SCAN}, "k", "", NULL, "k=v"},
-    {{.op = OP_STATUS}, "", "", NULL, "ok"},
-    {{.op = OP_MEMBERS}, "", "", NULL, "ok"},
-    {{.op = OP_RING}, "", "", NULL, "ok"},
-    {{.op = OP_HEALTH}, "", "", NULL, "ok"},
-    {{.op = OP_READ_INDEX, .shard = SHARD}, "", "", NULL, "ok"},
-    {{.op = OP_SNAPSHOT}, "", "", NULL, "ok"},
-    {{.op = OP_INCR, .delta = 1}, NULL, "", NULL, "ok 1 v1"},
-    {{.op = OP_TOUCH}, "k", "", NULL, "ok v1"},
-    {{.op = OP_DELETE_PREFIX, .shard = SHARD}, "none", "", NULL, "ok"},
-    {{.op = OP_TXN}, "", "k is v | put t 1, get k |", txn_body, "then . v"},
-    {{.op = OP_MGET}, "", "k none", mget_body, "then v !10"},
-    {{.op = OP_MPUT}, "", "a=1 b=2", mput_body, "then . ."},
-    {{.op = OP_WATCH}, "k", "", NULL, "ok"},
-    {{.op = OP_LOCK, .ttl_ms = 1000}, NULL, "", NULL, "ok"},
-    {{.op = OP_METRICS}, "", "", NULL, "ok"},
+    {{.op = OP_HELLO}, "", "", "ok"},
+    {{.op = OP_GET}, "k", "", "ok v v1"},
+    {{.op = OP_PUT, .condition = CONDITION_ABSENT}, NULL, "v", "ok v1"},
+    {{.op = OP_DELETE}, NULL, "", "!10"},
+    {{.op = OP_SCAN}, "k", "", "k=v"},
+    {{.op = OP_STATUS}, "", "", "ok"},
+    {{.op = OP_MEMBERS}, "", "", "ok"},
+    {{.op = OP_RING}, "", "", "ok"},
+    {{.op = OP_HEALTH}, "", "", "ok"},
+    {{.op = OP_READ_INDEX, .shard = SHARD}, "", "", "ok"},
+    {{.op = OP_SNAPSHOT}, "", "", "ok"},
+    {{.op = OP_INCR, .delta = 1}, NULL, "", "ok 1 v1"},
+    {{.op = OP_TOUCH}, "k", "", "ok v1"},
+    {{.op = OP_DELETE_PREFIX, .shard = SHARD}, "none", "", "ok"},
+    {{.op = OP_TXN}, "", "k is v | put t 1, get k |", "then . v"},
+    {{.op = OP_MGET}, "", "k none", "then v !10"},
+    {{.op = OP_MPUT}, "", "a=1 b=2", "then . ."},
+    {{.op = OP_WATCH}, "k", "", "ok"},
+    {{.op = OP_LOCK, .ttl_ms = 1000}, NULL, "", "ok"},
+    {{.op = OP_METRICS}, "", "", "ok"},
 };
 
 #define ASKINGS (sizeof askings / sizeof askings[0])
@@ -103,11 +102,7 @@ static void ask_everything(struct world *w, uint32_t node, unsigned after_ms)
         struct request q = k->q;
         snprintf(calls[i].key, sizeof calls[i].key, "new-%u-%zu", after_ms, i);
         q.key = slice_str(k->key == NULL ? calls[i].key : k->key);
-        q.value = slice_str(k->value);
-        if (k->body != NULL) {
-            k->body(&calls[i].body, k->value);
-            q.value = buf_slice(&calls[i].body);
-        }
+        q.value = value_for(q.op, k->value, &calls[i].body);
         say_begin(w, node, &q, &calls[i].said);
     }
     for (size_t i = 0; i < ASKINGS; i++) {

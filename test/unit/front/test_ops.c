@@ -91,18 +91,8 @@ static void run_step(struct world *w, uint32_t node, const struct step *step, co
     expand(step->value == NULL ? "" : step->value, tag, value, sizeof value);
     expand(step->fence == NULL ? "" : step->fence, tag, fence, sizeof fence);
     q.key = slice_str(key);
-    q.value = slice_str(value);
+    q.value = value_for(q.op, value, &body);
     q.fence = slice_str(fence);
-    if (q.op == OP_TXN) {
-        txn_body(&body, value);
-        q.value = buf_slice(&body);
-    } else if (q.op == OP_MGET) {
-        mget_body(&body, value);
-        q.value = buf_slice(&body);
-    } else if (q.op == OP_MPUT) {
-        mput_body(&body, value);
-        q.value = buf_slice(&body);
-    }
     say(w, node, &q, &s);
     ck_assert_msg(strncmp(s.text, step->want, strlen(step->want)) == 0,
                   "node %u, %s %s %s: got \"%s\", expected \"%s\"", node, op_name(q.op), key, value, s.text,
