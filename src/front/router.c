@@ -211,12 +211,19 @@ void router_take_hint(struct router_call *call, const struct reply *reply)
     node_hint(n, call->shard, leader == NULL ? 0 : leader->id);
 }
 
-/* A read at a node without a replica, which hears of no new leader but by asking, has a second try at another
- * one. That has all the time that is left, for the first may only have been busy. */
+/* Two kinds of calls have a second try at another node: a read at a node without a replica, which hears of no
+ * new leader but by asking; and what only a leader does and may be asked twice. That try has all the time
+ * that is left, for the first node may only have been busy. */
 static bool router_has_second_try(const struct router_call *call)
 {
     enum op op = call->request.op;
-    return (op == OP_GET || op == OP_MGET || op == OP_SCAN) && call->strays == 0 &&
+    if (call->strays != 0 || op_is_change(op)) {
+        return false;
+    }
+    if (op_is_for_leader(op)) {
+        return !call->request.forwarded;
+    }
+    return (op == OP_GET || op == OP_MGET || op == OP_SCAN) &&
            node_replica(call->router->config.node, call->shard) == NULL;
 }
 
@@ -276,7 +283,9 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
     if (reply->node.len == 0 && now >= call->stage_ms + r->config.election_ms) {
         router_note_silence(r, f->node, now);
     }
-    if (reply->err == DKV_UNAVAILABLE && now >= call->patience_ms && router_has_second_try(call)) {
+    bool is_verdict = reply->node.len > 0 && op_is_for_leader(call->request.op);
+    if (reply->err == DKV_UNAVAILABLE && !is_verdict && now >= call->patience_ms &&
+        router_has_second_try(call)) {
         call->strays++; /* that replica may be frozen or cut off, and the next one well */
         call->patience_ms = deadline_earlier(now + r->config.election_ms, call->deadline_ms);
     }

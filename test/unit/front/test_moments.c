@@ -7,9 +7,10 @@
 
 #define NODES        4u /* n1, n2 and n3 have the replicas of both groups */
 #define SHARD        1u
-#define WRITE_MS     5u  /* a vote takes its time */
-#define HAND_OVER_MS 30u /* by then the heir leads, */
-#define FAILOVER_MS  40u /* and whoever follows a dead leader */
+#define WRITE_MS     5u    /* a vote takes its time */
+#define HAND_OVER_MS 30u   /* by then the heir leads, */
+#define FAILOVER_MS  40u   /* and whoever follows a dead leader */
+#define FREEZE_MS    6000u /* longer than a request may take */
 
 enum part {
     HEIR,
@@ -191,6 +192,44 @@ START_TEST(a_new_leader_says_in_time_that_a_node_is_silent)
 }
 END_TEST
 
+/* ---- a frozen leader ---------------------------------------------------------------------------------- */
+
+/* Its connections stand, so what only a leader does is passed to it. No client is there to ask again. */
+static void ask_frozen_leader(struct world *w, enum part asked, enum op op, unsigned after_ms)
+{
+    struct said s = {0};
+    struct request index = {.op = OP_READ_INDEX, .shard = SHARD};
+    uint32_t frozen = settled_leader(w);
+    uint32_t node = node_as(asked, frozen);
+    uint64_t thawed_ms = w->now_ms + FREEZE_MS;
+    ck_assert_str_eq(say(w, node, &index, &s), "ok"); /* also the outsider knows who leads */
+    world_sleep(w, frozen, FREEZE_MS);
+    pass_ms(w, after_ms);
+    uint64_t begin_ms = w->now_ms;
+    if (op == OP_TRANSFER) {
+        uint32_t heir = node_as(HEIR, frozen);
+        transfer(w, node, heir, &s);
+        ck_assert_msg(s.err != DKV_OK || node_leader(w->hosts[heir].node, SHARD) == heir, "another leads");
+    } else {
+        say(w, node, &index, &s);
+    }
+    ck_assert_msg(s.err == DKV_OK, "%s after %u ms: %s", op_name(op), after_ms, s.text);
+    ck_assert_uint_le(w->now_ms - begin_ms, UINT64_C(3) * WORLD_ELECTION_MS + HAND_OVER_MS);
+    pass_ms(w, thawed_ms - w->now_ms + FREEZE_MS / 2);
+    said_fini(&s);
+}
+
+START_TEST(what_a_frozen_leader_was_asked_is_asked_of_the_next)
+{
+    struct world *w = running_slowly();
+    for (unsigned after_ms = 0; after_ms < WORLD_ELECTION_MS / 2; after_ms += WORLD_HEARTBEAT_MS / 2) {
+        ask_frozen_leader(w, (enum part)_i, OP_TRANSFER, after_ms);
+        ask_frozen_leader(w, (enum part)_i, OP_READ_INDEX, after_ms);
+    }
+    world_free(w);
+}
+END_TEST
+
 Suite *moments_suite(void)
 {
     Suite *s = suite_create("moments");
@@ -200,6 +239,7 @@ Suite *moments_suite(void)
     tcase_add_loop_test(t, everything_is_served_at_any_moment_of_a_failover, 0, OLD_LEADER);
     tcase_add_loop_test(t, a_transfer_has_the_last_word_at_any_moment_of_a_hand_over, 0, PARTS);
     tcase_add_loop_test(t, a_new_leader_says_in_time_that_a_node_is_silent, 0, 2);
+    tcase_add_loop_test(t, what_a_frozen_leader_was_asked_is_asked_of_the_next, 0, OLD_LEADER);
     suite_add_tcase(s, t);
     return s;
 }
