@@ -110,12 +110,31 @@ static void net_bound_lookups(void)
     setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);
 }
 
-static void net_hold_hangups(int how)
+/* Of the calling thread. how and before are those of pthread_sigmask(). */
+static void net_mask_signals(int how, sigset_t *before)
 {
     sigset_t set;
     sigemptyset(&set);
-    sigaddset(&set, SIGHUP);
-    pthread_sigmask(how, &set, NULL);
+    for (int i = 0; i < NET_SIGNALS; i++) {
+        sigaddset(&set, net_signal_numbers[i]);
+    }
+    pthread_sigmask(how, &set, before);
+}
+
+static void net_on_first_work(uv_work_t *work)
+{
+    (void)work;
+}
+
+/* libuv makes all threads of its pool for the first work, and they inherit the mask. So these signals reach
+ * the loop's thread alone, and what it blocks is blocked for the process. */
+static void net_start_pool(struct net *n)
+{
+    sigset_t before;
+    net_mask_signals(SIG_BLOCK, &before);
+    int rc = uv_queue_work(&n->loop, &n->first_work, net_on_first_work, NULL);
+    ensure(rc == 0);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
 static void net_on_early_signal(int number)
@@ -136,7 +155,10 @@ static void net_unblock_terminal(void)
 
 void net_begin_server(void)
 {
-    net_hold_hangups(SIG_BLOCK);
+    sigset_t hangup;
+    sigemptyset(&hangup);
+    sigaddset(&hangup, SIGHUP);
+    pthread_sigmask(SIG_BLOCK, &hangup, NULL);
     net_ignore_signals();
     if (getpid() == 1) { /* as in a container: the kernel drops what it has no handler for */
         struct sigaction end = {.sa_handler = net_on_early_signal};
@@ -168,6 +190,7 @@ struct net *net_new(void)
     jobs_init(&n->jobs, &n->loop);
     net_ignore_signals();
     net_bound_lookups();
+    net_start_pool(n);
     return n;
 }
 
@@ -189,11 +212,11 @@ void net_stop(struct net *n)
     }
     uv_close((uv_handle_t *)&n->turn, NULL);
     uv_close((uv_handle_t *)&n->linger_timer, NULL);
-    for (int i = 0; n->has_signals && i < NET_SIGNALS; i++) {
-        uv_close((uv_handle_t *)&n->signals[i], NULL);
-    }
     if (n->has_signals) {
-        (void)signal(SIGHUP, SIG_IGN); /* libuv has just made it fatal again */
+        net_mask_signals(SIG_BLOCK, NULL); /* first: closing a handle makes its signal fatal again */
+        for (int i = 0; i < NET_SIGNALS; i++) {
+            uv_close((uv_handle_t *)&n->signals[i], NULL);
+        }
     }
 }
 
@@ -322,7 +345,7 @@ void net_on_signal(struct net *n, void (*cb)(void *ctx, int number), void *ctx)
             log_error("event=signal_failed number=%d reason=\"%s\"", net_signal_numbers[i], uv_strerror(rc));
         }
     }
-    net_hold_hangups(SIG_UNBLOCK);
+    net_mask_signals(SIG_UNBLOCK, NULL);
 }
 
 dkv_err net_random(void *into, size_t n)

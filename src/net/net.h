@@ -45,8 +45,8 @@ struct net_timer *net_timer_new(struct net *n, void (*cb)(void *ctx), void *ctx)
 void net_timer_set(struct net_timer *t, uint64_t at_ms); /* in net_now_ms() time; UINT64_MAX: off */
 void net_timer_close(struct net_timer *t);               /* frees it later; NULL is fine */
 
-/* SIGTERM, SIGINT and SIGHUP, and in debug builds SIGUSR2, arrive as this call. SIGPIPE and SIGXFSZ are
- * ignored. */
+/* SIGTERM, SIGINT and SIGHUP, and in debug builds SIGUSR2, arrive as this call; from net_stop() on they
+ * are blocked, for the process is leaving. SIGPIPE and SIGXFSZ are ignored. */
 void net_on_signal(struct net *n, void (*cb)(void *ctx, int number), void *ctx);
 
 /* Before any thread is made, or line logged. Until net_on_signal() a SIGHUP waits, and SIGTERM and SIGINT end

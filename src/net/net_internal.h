@@ -63,6 +63,7 @@ struct net {
     uv_loop_t loop;
     uv_prepare_t turn;       /* also what keeps the loop alive until net_stop() */
     uv_timer_t linger_timer; /* for the first of lingering */
+    uv_work_t first_work;    /* does nothing but start the pool */
     uv_signal_t signals[NET_SIGNALS];
     bool has_signals;
     bool stopped;

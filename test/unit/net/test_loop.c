@@ -5,6 +5,7 @@
 
 #include <check.h>
 #include <signal.h>
+#include <unistd.h>
 #include <uv.h>
 
 Suite *loop_suite(void);
@@ -187,6 +188,33 @@ START_TEST(signals_come_as_calls_and_a_broken_pipe_is_none)
 }
 END_TEST
 
+static void on_job(struct job *job)
+{
+    (void)job;
+}
+
+/* The job is there for the threads of the pool: the kernel gives a signal to any thread that takes it. */
+START_TEST(after_the_stop_no_signal_ends_the_process)
+{
+    struct clockwork c = {.net = fixture_loop()};
+    struct job job = {.work = on_job, .done = on_job};
+    struct jobs *jobs = net_jobs(c.net);
+    net_on_signal(c.net, on_signal, &c);
+    jobs->ops->submit(jobs, &job);
+    net_stop(c.net);
+    net_run(c.net);
+    static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        sigset_t one;
+        sigemptyset(&one);
+        sigaddset(&one, numbers[i]);
+        ck_assert_int_eq(kill(getpid(), numbers[i]), 0);
+        ck_assert_int_eq(sigtimedwait(&one, NULL, &(struct timespec){0}), numbers[i]);
+    }
+    fixture_free(c.net);
+}
+END_TEST
+
 START_TEST(a_loop_that_never_ran_can_be_freed)
 {
     struct clockwork c = {.net = fixture_loop()};
@@ -232,6 +260,7 @@ Suite *loop_suite(void)
     tcase_add_test(t, what_a_turn_stamps_is_no_older_than_what_it_read);
     tcase_add_test(t, a_timer_may_close_itself);
     tcase_add_test(t, signals_come_as_calls_and_a_broken_pipe_is_none);
+    tcase_add_test(t, after_the_stop_no_signal_ends_the_process);
     tcase_add_test(t, a_loop_that_never_ran_can_be_freed);
     tcase_add_test(t, no_memory_is_no_loop_and_no_timer);
     tcase_add_test(t, random_bytes_differ);
