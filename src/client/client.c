@@ -9,6 +9,8 @@
  * What can go wrong:
  *   - refused, silent or rubbish while dialing or greeting: nothing was sent, the next endpoint after a
  *     back-off;
+ *   - a name is not resolved in time: the next endpoint, too, but one such lookup for each goes on, and
+ *     is used when it ends. Else no client would ever connect while the first of two name servers is dead;
  *   - an answer says "not applied": the call waits for its back-off, and the connection is left for the next
  *     one;
  *   - the connection breaks: its calls wait again; writes it sent without identity are DKV_UNKNOWN;
@@ -23,7 +25,8 @@
 
 #include <stdio.h>
 
-#define CLIENT_IS_IT " (is it the client port?)"
+#define CLIENT_IS_IT      " (is it the client port?)"
+#define CLIENT_UNRESOLVED "the name is not resolved in time"
 
 static struct client_call *client_of_queue(struct link *item)
 {
@@ -376,6 +379,42 @@ static void client_greet(struct client_core *core, struct client_conn *conn, uin
     native_put_request(&conn->out, conn->hello_id, &(struct request){.op = OP_HELLO});
 }
 
+void client_core_on_resolving(struct client_core *core, unsigned conn_no)
+{
+    pool_move(&core->conns[conn_no], CONN_RESOLVING);
+}
+
+/* An overdue dial takes the place of those that have come no further, at its endpoint and as home. */
+static void client_take_back(struct client_core *core, struct client_conn *conn)
+{
+    struct client_conn *younger = pool_at(core, conn->endpoint);
+    if (younger != NULL && younger->state != CONN_RESOLVING) {
+        client_conn_end(conn);
+        return;
+    }
+    if (younger != NULL) {
+        client_conn_end(younger);
+    }
+    const struct client_conn *home = pool_home(core);
+    if (home == NULL || home->state == CONN_RESOLVING) {
+        core->home = conn->endpoint;
+    }
+}
+
+bool client_core_on_resolved(struct client_core *core, unsigned conn_no, uint64_t now_ms)
+{
+    struct client_conn *conn = &core->conns[conn_no];
+    if (conn->state == CONN_OVERDUE) {
+        client_take_back(core, conn);
+    }
+    if (conn->state == CONN_NONE) {
+        return false;
+    }
+    conn->heard_ms = now_ms;
+    pool_move(conn, CONN_DIALING);
+    return true;
+}
+
 void client_core_on_connected(struct client_core *core, unsigned conn_no, uint64_t now_ms)
 {
     client_greet(core, &core->conns[conn_no], now_ms); /* within the patience of dialing */
@@ -465,6 +504,16 @@ static void client_watch(struct client_core *core, struct client_conn *conn, uin
     bool impatient = now_ms >= conn->heard_ms + client_patience(core, conn);
     switch (conn->state) {
     case CONN_NONE:
+    case CONN_OVERDUE:
+        break;
+    case CONN_RESOLVING:
+        if (impatient && pool_is_overdue(core, conn->endpoint)) {
+            client_lost(core, conn, CLIENT_UNRESOLVED, now_ms);
+        } else if (impatient) {
+            client_note(core, conn, slice_str(CLIENT_UNRESOLVED), false);
+            client_leave_home(core, conn, now_ms);
+            pool_move(conn, CONN_OVERDUE);
+        }
         break;
     case CONN_DIALING:
         if (impatient) {
@@ -614,7 +663,8 @@ static uint64_t client_wake(struct client_core *core, uint64_t ready_ms)
     }
     for (unsigned i = 0; i < core->conn_count; i++) {
         const struct client_conn *conn = &core->conns[i];
-        bool watched = conn->state == CONN_DIALING || conn->state == CONN_GREETING ||
+        bool watched = conn->state == CONN_DIALING || conn->state == CONN_RESOLVING ||
+                       conn->state == CONN_GREETING ||
                        (conn->state == CONN_UP && !list_empty(&conn->inflight));
         if (watched) {
             wake = deadline_earlier(wake, conn->heard_ms + client_patience(core, conn));

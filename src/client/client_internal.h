@@ -48,8 +48,16 @@
 /* For so long a node's clock is believed: it or ours may drift, or stand still. */
 #define CLIENT_CLOCK_MS (WRITE_LIFE_MS / 2)
 
-enum client_conn_state { CONN_NONE, CONN_DIALING, CONN_GREETING, CONN_UP, CONN_LEAVING };
-#define CONN_STATES 5
+enum client_conn_state {
+    CONN_NONE,
+    CONN_DIALING,
+    CONN_RESOLVING, /* the dial waits for the addresses of a name */
+    CONN_OVERDUE,   /* it has waited too long: nobody counts on it, but it goes on if they come */
+    CONN_GREETING,
+    CONN_UP,
+    CONN_LEAVING, /* it takes no more calls, and still owes answers */
+};
+#define CONN_STATES 7
 
 struct client_conn {
     enum client_conn_state state;
@@ -137,6 +145,11 @@ void client_core_call(struct client_core *core, struct client_call *call, uint64
 /* All calls end with DKV_CANCELED. */
 void client_core_cancel(struct client_core *core);
 
+/* A dial has to look up a name first, and has found its addresses. False: do not connect, a hang-up follows.
+ */
+void client_core_on_resolving(struct client_core *core, unsigned conn);
+bool client_core_on_resolved(struct client_core *core, unsigned conn, uint64_t now_ms) MUST_CHECK;
+
 /* What became of a connection that was asked for, what came over it, and its end. */
 void client_core_on_connected(struct client_core *core, unsigned conn, uint64_t now_ms);
 void client_core_on_bytes(struct client_core *core, unsigned conn, struct slice bytes, uint64_t now_ms);
@@ -157,9 +170,10 @@ struct client_conn *pool_at(struct client_core *core, size_t endpoint);
 struct client_conn *pool_home(struct client_core *core);
 bool pool_is_home(const struct client_core *core, const struct client_conn *conn);
 
-/* Whether any connection is up, and whether any is being left. */
+/* Whether any connection is up, whether any is being left, and whether one to that endpoint is overdue. */
 bool pool_is_up(const struct client_core *core);
 bool pool_is_leaving(const struct client_core *core);
+bool pool_is_overdue(const struct client_core *core, size_t endpoint);
 
 /* A new connection to an endpoint that has none. NULL: there are too many. */
 struct client_conn *pool_dial(struct client_core *core, size_t endpoint, uint64_t now_ms);

@@ -17,7 +17,9 @@ void pool_move(struct client_conn *conn, enum client_conn_state to)
 {
     static const unsigned next[CONN_STATES] = {
         [CONN_NONE] = BIT(CONN_DIALING),
-        [CONN_DIALING] = BIT(CONN_NONE) | BIT(CONN_GREETING),
+        [CONN_DIALING] = BIT(CONN_NONE) | BIT(CONN_RESOLVING) | BIT(CONN_GREETING),
+        [CONN_RESOLVING] = BIT(CONN_NONE) | BIT(CONN_DIALING) | BIT(CONN_OVERDUE),
+        [CONN_OVERDUE] = BIT(CONN_NONE) | BIT(CONN_DIALING),
         [CONN_GREETING] = BIT(CONN_NONE) | BIT(CONN_UP),
         [CONN_UP] = BIT(CONN_NONE) | BIT(CONN_GREETING) | BIT(CONN_LEAVING),
         [CONN_LEAVING] = BIT(CONN_NONE),
@@ -26,11 +28,16 @@ void pool_move(struct client_conn *conn, enum client_conn_state to)
     conn->state = to;
 }
 
+static bool pool_counts_on(const struct client_conn *conn)
+{
+    return conn->state != CONN_NONE && conn->state != CONN_OVERDUE && conn->state != CONN_LEAVING;
+}
+
 struct client_conn *pool_at(struct client_core *core, size_t endpoint)
 {
     for (unsigned i = 0; i < core->conn_count; i++) {
         struct client_conn *conn = &core->conns[i];
-        if (conn->endpoint == endpoint && conn->state != CONN_NONE && conn->state != CONN_LEAVING) {
+        if (conn->endpoint == endpoint && pool_counts_on(conn)) {
             return conn;
         }
     }
@@ -44,7 +51,7 @@ struct client_conn *pool_home(struct client_core *core)
 
 bool pool_is_home(const struct client_core *core, const struct client_conn *conn)
 {
-    return conn->endpoint == core->home && conn->state != CONN_LEAVING;
+    return conn->endpoint == core->home && pool_counts_on(conn);
 }
 
 struct client_conn *pool_dial(struct client_core *core, size_t endpoint, uint64_t now_ms)
@@ -81,6 +88,16 @@ bool pool_is_leaving(const struct client_core *core)
 {
     for (unsigned i = 0; i < core->conn_count; i++) {
         if (core->conns[i].state == CONN_LEAVING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool pool_is_overdue(const struct client_core *core, size_t endpoint)
+{
+    for (unsigned i = 0; i < core->conn_count; i++) {
+        if (core->conns[i].state == CONN_OVERDUE && core->conns[i].endpoint == endpoint) {
             return true;
         }
     }

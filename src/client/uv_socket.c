@@ -280,7 +280,10 @@ static void socket_on_resolve(uv_getaddrinfo_t *req, int status, struct addrinfo
     s->err = status < 0 ? status : UV_EAI_NODATA;
     if (s->conn < 0) {
         socket_free(s);
-    } else {
+        return;
+    }
+    client_touch(s->client);
+    if (s->addresses == 0 || client_core_on_resolved(&s->client->core, (unsigned)s->conn, client_now_ms())) {
         socket_try_next(s);
     }
 }
@@ -317,6 +320,7 @@ void socket_open(struct client *c, unsigned conn, const struct address *to)
     } else if (uv_ip6_addr(to->host, to->port, &v6) == 0) {
         err = socket_connect(s, (const struct sockaddr *)&v6, sizeof v6);
     } else {
+        client_core_on_resolving(&c->core, conn);
         err = socket_resolve(s, to);
     }
     if (err < 0) {

@@ -39,7 +39,8 @@ static void probe_start(struct rig *r, struct probe *p, enum op op)
  * r: refused.   x: the connection breaks.   g: rubbish.   G: an answer that claims 4 GB.
  * a: answered.   b: answered byte by byte.   n u w l U f L i: answered NOT_LEADER UNAVAILABLE WRONG_SHARD
  * LIMIT UNKNOWN NOT_FOUND TOO_LATE CONDITION.   s: nothing for as long as its patience.   t: nothing until
- * the deadline. */
+ * the deadline.   q: the dial looks up a name.   y Y: the first and the last dial find theirs, and go on.
+ * z Z: they find it, and are not wanted.   v: the first finds none. */
 static const struct script {
     const char *sentence;
     enum op op;
@@ -80,6 +81,17 @@ static const struct script {
     {"not applied until the deadline is unavailable", OP_PUT, "D0 c S n t", DKV_UNAVAILABLE, 1},
     {"a sent write at the deadline is unknown", OP_PUT, "D0 c S t", DKV_UNKNOWN, 1},
     {"a sent read at the deadline is unavailable", OP_GET, "D0 c S t", DKV_UNAVAILABLE, 1},
+
+    {"a name is resolved", OP_PUT, "D0 q Y c S a", DKV_OK, 1},
+    {"one that takes too long is left", OP_PUT, "D0 q s D1 c S a", DKV_OK, 1},
+    {"but is used if it comes before the next", OP_PUT, "D0 q s D1 q y c S a", DKV_OK, 1},
+    {"or before the one after", OP_PUT, "D0 q s D1 q s D2 q y c S a", DKV_OK, 1},
+    {"or after the next was refused", OP_PUT, "D0 q s D1 r y c S a", DKV_OK, 1},
+    {"or if the next stays silent", OP_PUT, "D0 q s D1 y c s S a", DKV_OK, 1},
+    {"a name is looked up again: a packet may be lost", OP_PUT, "D0 q s D1 r D2 r D0 q Y z c S a", DKV_OK, 1},
+    {"the first of two lookups of a name wins", OP_PUT, "D0 q s D1 r D2 r D0 q y Z c S a", DKV_OK, 1},
+    {"one that fails late disturbs nobody", OP_PUT, "D0 q s D1 r D2 r D0 q v Y c S a", DKV_OK, 1},
+    {"no name until the deadline is unavailable", OP_PUT, "D0 q s D1 q t", DKV_UNAVAILABLE, 0},
 
     {"a write with identity is answered", OP_PUT, "D0 e S a", DKV_OK, 1},
     {"it is repeated when its connection breaks", OP_PUT, "D0 e S x D1 e S a", DKV_OK, 2},
@@ -157,12 +169,32 @@ static void script_claim(struct rig *r)
     buf_fini(&out);
 }
 
-static void script_step(struct rig *r, const char *step)
+/* *at: the connection that steps are about: the last that was dialed, or whose dial went on. */
+static void script_lookup(struct rig *r, char step, unsigned *at)
 {
-    unsigned conn = r->last_dialed;
+    unsigned conn = strchr("yzv", step) != NULL ? 0 : r->last_dialed;
+    bool wanted = step == 'y' || step == 'Y';
+    if (step == 'q') {
+        client_core_on_resolving(&r->core, conn);
+    } else if (step == 'v') {
+        rig_close(r, conn, "unknown node or service");
+    } else {
+        ck_assert(client_core_on_resolved(&r->core, conn, r->now_ms) == wanted);
+        *at = wanted ? conn : *at;
+    }
+}
+
+static void script_step(struct rig *r, const char *step, unsigned *at)
+{
+    unsigned conn = *at;
+    if (strchr("qyYzZv", step[0]) != NULL) {
+        script_lookup(r, step[0], at);
+        return;
+    }
     switch (step[0]) {
     case 'D':
         ck_assert(rig_until_dial(r));
+        *at = r->last_dialed;
         ck_assert_uint_eq(r->conns[r->last_dialed].endpoint, (size_t)(step[1] - '0'));
         break;
     case 'S':
@@ -231,10 +263,11 @@ START_TEST(each_script_ends_as_its_sentence_says)
     rig_init(&r, RIG_ENDPOINTS, false);
     r.on_request = script_on_request;
     probe_start(&r, &p, s->op);
+    unsigned at = 0;
     for (const char *step = s->steps; step != NULL; step = strchr(step, ' ')) {
         step += *step == ' ';
         ck_assert_msg(p.fired == 0, "%s: ended before step %s", s->sentence, step);
-        script_step(&r, step);
+        script_step(&r, step, &at);
     }
     rig_tick(&r);
     ck_assert_msg(p.fired == 1, "%s: %u answers", s->sentence, p.fired);
@@ -254,6 +287,24 @@ static void rig_come_up(struct rig *r)
     rig_connect(r, r->last_dialed);
     rig_greet(r, r->last_dialed, RIG_CLUSTER);
 }
+
+START_TEST(lookups_that_never_end_do_not_pile_up)
+{
+    struct rig r;
+    struct probe p = {.call.request = {.op = OP_GET, .timeout_ms = 100 * RIG_TIMEOUT}};
+    rig_init(&r, RIG_ENDPOINTS, false);
+    p.call.cb = probe_on_reply;
+    client_core_call(&r.core, &p.call, r.now_ms);
+    while (rig_until_dial(&r)) {
+        client_core_on_resolving(&r.core, r.last_dialed);
+    }
+    ck_assert_uint_gt(r.dials, CLIENT_CONNS);
+    ck_assert_uint_eq(r.core.conn_count, RIG_ENDPOINTS + 1);
+    ck_assert_int_eq(p.err, DKV_UNAVAILABLE);
+    ck_assert_ptr_nonnull(strstr(r.core.detail, "not resolved"));
+    rig_fini(&r);
+}
+END_TEST
 
 START_TEST(endpoints_are_learned_from_the_greeting)
 {
@@ -419,8 +470,9 @@ START_TEST(what_a_node_answered_is_told_at_the_deadline_whoever_was_greeted_sinc
     rig_init(&r, RIG_ENDPOINTS, false);
     probe_start(&r, &p, OP_GET);
     p.call.cb = said_on_reply;
+    unsigned at = 0;
     for (const char *step = "D0cSuD1rD2rD0ct"; *step != '\0'; step += *step == 'D' ? 2 : 1) {
-        script_step(&r, step);
+        script_step(&r, step, &at);
     }
     ck_assert_uint_eq(p.fired, 1);
     ck_assert_int_eq(p.err, DKV_UNAVAILABLE);
@@ -690,6 +742,7 @@ Suite *client_suite(void)
     TCase *t = tcase_create("core");
     tcase_set_timeout(t, 60);
     tcase_add_loop_test(t, each_script_ends_as_its_sentence_says, 0, sizeof scripts / sizeof scripts[0]);
+    tcase_add_test(t, lookups_that_never_end_do_not_pile_up);
     tcase_add_test(t, endpoints_are_learned_from_the_greeting);
     tcase_add_test(t, local_addresses_are_not_learned_from_another_machine);
     tcase_add_test(t, a_later_greeting_tells_where_a_node_has_moved);

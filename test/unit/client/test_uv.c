@@ -7,6 +7,8 @@
 #include "proto/native.h"
 
 #include <arpa/inet.h>
+#include <dlfcn.h>
+#include <netdb.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -187,6 +189,38 @@ START_TEST(an_unresolvable_name_is_unavailable)
 }
 END_TEST
 
+/* The resolver, as libuv finds it: every lookup of SLOW_NAME takes longer than a dial is waited for. */
+#define SLOW_NAME       "slow.test"
+#define SLOW_TIMEOUT_MS 3000u
+typedef int (*resolve_fn)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
+
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved ones */
+int getaddrinfo(const char *node, const char *service, const struct addrinfo *want, struct addrinfo **found)
+{
+    resolve_fn resolve = (resolve_fn)dlsym(RTLD_NEXT, "getaddrinfo");
+    if (node != NULL && strcmp(node, SLOW_NAME) == 0) {
+        uv_sleep(SLOW_TIMEOUT_MS / 3 + 100);
+        node = "127.0.0.1";
+    }
+    return resolve(node, service, want, found);
+}
+
+START_TEST(a_slow_name_server_only_delays_a_call)
+{
+    struct server server;
+    server_start(&server, SERVER_HONEST);
+    struct address slow = {.host = SLOW_NAME, .port = server.port};
+    const struct client_config config = {
+        .endpoints = &slow, .endpoint_count = 1, .timeout_ms = SLOW_TIMEOUT_MS};
+    struct request req = {.op = OP_PUT, .key = slice_str("key")};
+    struct reply rep;
+    struct buf keep = {0};
+    ck_assert_int_eq(client_call_wait(&config, &req, &rep, &keep), DKV_OK);
+    buf_fini(&keep);
+    server_stop(&server);
+}
+END_TEST
+
 /* A program of its own on the loop, which asks just before the loop would wait. */
 struct late {
     uv_prepare_t prepare;
@@ -250,6 +284,7 @@ Suite *uv_suite(void)
     tcase_set_timeout(t, 30);
     tcase_add_loop_test(t, a_call_comes_to_what_the_endpoints_allow, 0, sizeof moods / sizeof moods[0]);
     tcase_add_test(t, an_unresolvable_name_is_unavailable);
+    tcase_add_test(t, a_slow_name_server_only_delays_a_call);
     tcase_add_loop_test(t, a_call_is_begun_wherever_the_loop_is_in_its_turn, 0, 2);
     tcase_add_test(t, without_memory_a_client_is_not_made);
     suite_add_tcase(s, t);
