@@ -126,13 +126,26 @@ static void net_on_first_work(uv_work_t *work)
     (void)work;
 }
 
+/* Called by abort() itself, in our own thread, so it may log. */
+static void net_on_no_threads(int number)
+{
+    (void)number;
+    log_error("event=loop_failed reason=\"cannot make threads: see the limits on tasks (ulimit -u, pids.max) "
+              "and on memory (ulimit -v)\"");
+    _exit(EXIT_FAILURE);
+}
+
 /* libuv makes all threads of its pool for the first work, and they inherit the mask. So these signals reach
- * the loop's thread alone, and what it blocks is blocked for the process. */
+ * the loop's thread alone, and what it blocks is blocked for the process. If it cannot make them, it aborts
+ * without a word. */
 static void net_start_pool(struct net *n)
 {
     sigset_t before;
+    struct sigaction on_abort;
     net_mask_signals(SIG_BLOCK, &before);
+    sigaction(SIGABRT, &(struct sigaction){.sa_handler = net_on_no_threads}, &on_abort);
     int rc = uv_queue_work(&n->loop, &n->first_work, net_on_first_work, NULL);
+    sigaction(SIGABRT, &on_abort, NULL);
     ensure(rc == 0);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

@@ -20,7 +20,7 @@ struct net_timer;    /* opaque */
  * first. */
 void net_fill_descriptors(void);
 
-struct net *net_new(void);    /* NULL: no memory */
+struct net *net_new(void);    /* NULL: no memory. Ends the process if it may make no threads. */
 void net_free(struct net *n); /* after net_run returned, or if it never ran; NULL is fine */
 
 /* Run until net_stop() and every handle is closed. */

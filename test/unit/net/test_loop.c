@@ -5,6 +5,8 @@
 
 #include <check.h>
 #include <signal.h>
+#include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -240,6 +242,16 @@ START_TEST(no_memory_is_no_loop_and_no_timer)
 }
 END_TEST
 
+START_TEST(without_threads_the_process_exits_and_does_not_abort)
+{
+    if (geteuid() == 0) { /* to whom the limit does not apply */
+        ck_assert_int_eq(setuid(65534), 0);
+    }
+    ck_assert_int_eq(setrlimit(RLIMIT_NPROC, &(struct rlimit){0}), 0);
+    net_free(net_new());
+}
+END_TEST
+
 START_TEST(random_bytes_differ)
 {
     uint8_t a[16] = {0};
@@ -263,6 +275,7 @@ Suite *loop_suite(void)
     tcase_add_test(t, after_the_stop_no_signal_ends_the_process);
     tcase_add_test(t, a_loop_that_never_ran_can_be_freed);
     tcase_add_test(t, no_memory_is_no_loop_and_no_timer);
+    tcase_add_exit_test(t, without_threads_the_process_exits_and_does_not_abort, EXIT_FAILURE);
     tcase_add_test(t, random_bytes_differ);
     suite_add_tcase(s, t);
     return s;
