@@ -1,6 +1,7 @@
 check_PROGRAMS += test_client
 TESTS += test_client
 test_client_SOURCES = \
+	test/lib/resolver.c test/lib/resolver.h \
 	test/unit/client/main.c test/unit/client/suites.h \
 	test/unit/client/answerer.c test/unit/client/answerer.h \
 	test/unit/client/rig.c test/unit/client/rig.h \

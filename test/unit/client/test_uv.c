@@ -3,12 +3,12 @@
 #include "suites.h"
 
 #include "base/mem.h"
-#include "client/client.h"
+#include "client/uv_internal.h"
+#include "lib/resolver.h"
 #include "proto/native.h"
 
 #include <arpa/inet.h>
-#include <dlfcn.h>
-#include <netdb.h>
+#include <limits.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -189,38 +189,6 @@ START_TEST(an_unresolvable_name_is_unavailable)
 }
 END_TEST
 
-/* The resolver, as libuv finds it: every lookup of SLOW_NAME takes longer than a dial is waited for. */
-#define SLOW_NAME       "slow.test"
-#define SLOW_TIMEOUT_MS 3000u
-typedef int (*resolve_fn)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
-
-/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved ones */
-int getaddrinfo(const char *node, const char *service, const struct addrinfo *want, struct addrinfo **found)
-{
-    resolve_fn resolve = (resolve_fn)dlsym(RTLD_NEXT, "getaddrinfo");
-    if (node != NULL && strcmp(node, SLOW_NAME) == 0) {
-        uv_sleep(SLOW_TIMEOUT_MS / 3 + 100);
-        node = "127.0.0.1";
-    }
-    return resolve(node, service, want, found);
-}
-
-START_TEST(a_slow_name_server_only_delays_a_call)
-{
-    struct server server;
-    server_start(&server, SERVER_HONEST);
-    struct address slow = {.host = SLOW_NAME, .port = server.port};
-    const struct client_config config = {
-        .endpoints = &slow, .endpoint_count = 1, .timeout_ms = SLOW_TIMEOUT_MS};
-    struct request req = {.op = OP_PUT, .key = slice_str("key")};
-    struct reply rep;
-    struct buf keep = {0};
-    ck_assert_int_eq(client_call_wait(&config, &req, &rep, &keep), DKV_OK);
-    buf_fini(&keep);
-    server_stop(&server);
-}
-END_TEST
-
 /* A program of its own on the loop, which asks just before the loop would wait. */
 struct late {
     uv_prepare_t prepare;
@@ -257,6 +225,44 @@ START_TEST(a_call_is_begun_wherever_the_loop_is_in_its_turn)
     uv_run(&loop, UV_RUN_DEFAULT); /* it ends when the client was closed, by the answer */
     ck_assert_int_eq(l.call.reply.err, DKV_UNAVAILABLE);
     ck_assert_int_eq(uv_loop_close(&loop), 0);
+}
+END_TEST
+
+/* The first lookup ends once the client has lost its patience; later ones only when the call has ended. */
+static void slow_on_prepare(uv_prepare_t *prepare)
+{
+    struct late *l = prepare->data;
+    if (pool_is_overdue(&l->client->core, 0)) {
+        resolver_answer(1);
+    }
+}
+
+static void slow_on_answer(struct client_call *call)
+{
+    struct late *l = CONTAINER(call, struct late, call);
+    resolver_answer(UINT_MAX);
+    uv_close((uv_handle_t *)&l->prepare, NULL);
+    late_on_answer(call);
+}
+
+START_TEST(a_slow_name_server_only_delays_a_call)
+{
+    uv_loop_t loop;
+    struct server server;
+    server_start(&server, SERVER_HONEST);
+    struct address slow = {.host = SLOW_NAME, .port = server.port};
+    const struct client_config config = {.endpoints = &slow, .endpoint_count = 1, .timeout_ms = 3000};
+    struct late l = {.call = {.request = {.op = OP_PUT, .key = slice_str("key")}, .cb = slow_on_answer}};
+    ck_assert_int_eq(uv_loop_init(&loop), 0);
+    uv_prepare_init(&loop, &l.prepare);
+    l.prepare.data = &l;
+    uv_prepare_start(&l.prepare, slow_on_prepare);
+    l.client = client_uv_new(&loop, &config);
+    client_call(l.client, &l.call);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert_int_eq(l.call.reply.err, DKV_OK);
+    ck_assert_int_eq(uv_loop_close(&loop), 0);
+    server_stop(&server);
 }
 END_TEST
 

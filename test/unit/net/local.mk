@@ -2,6 +2,7 @@
 check_PROGRAMS += test_net
 TESTS += test_net
 test_net_SOURCES = \
+	test/lib/resolver.c test/lib/resolver.h \
 	test/unit/net/fixture.c \
 	test/unit/net/fixture.h \
 	test/unit/net/main.c \

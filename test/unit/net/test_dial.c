@@ -2,14 +2,12 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "lib/resolver.h"
 #include "net/net_internal.h"
 
 #include <arpa/inet.h>
 #include <check.h>
-#include <dlfcn.h>
 #include <errno.h>
-#include <netdb.h>
-#include <semaphore.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -140,38 +138,14 @@ START_TEST(a_bad_name_is_a_failed_dial)
 }
 END_TEST
 
-/* The resolver, as libuv finds it: "slow.test" is this host, but says so only when told to;
- * "two.test" is 127.0.0.1 and 127.0.0.2. */
-#define SLOW_NAME "slow.test"
-#define TWO_NAME  "two.test"
-typedef int (*resolve_fn)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
-static sem_t slow_answers;
-
-/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved ones */
-int getaddrinfo(const char *node, const char *service, const struct addrinfo *want, struct addrinfo **found)
-{
-    resolve_fn resolve = (resolve_fn)dlsym(RTLD_NEXT, "getaddrinfo");
-    if (node != NULL && strcmp(node, SLOW_NAME) == 0) {
-        while (sem_wait(&slow_answers) != 0) { /* interrupted */
-        }
-        node = "127.0.0.1";
-    }
-    if (node != NULL && strcmp(node, TWO_NAME) == 0) {
-        int rc = resolve("127.0.0.1", service, want, found);
-        return rc != 0 ? rc : resolve("127.0.0.2", service, want, &(*found)->ai_next);
-    }
-    return resolve(node, service, want, found);
-}
-
 static void slow_answer(void *ctx)
 {
     (void)ctx;
-    sem_post(&slow_answers);
+    resolver_answer(1);
 }
 
 START_TEST(a_lookup_may_take_longer_than_a_dial)
 {
-    sem_init(&slow_answers, 0, 0);
     struct address slow = {.host = SLOW_NAME, .port = at.port};
     net_timer_set(net_timer_new(net, slow_answer, NULL), net_now_ms(net) + 700);
     ck_assert_int_eq(net_dial(net, &slow, 500, on_dialed, NULL), DKV_OK);
@@ -183,13 +157,12 @@ END_TEST
 static void stop_and_answer(void)
 {
     stop();
-    sem_post(&slow_answers); /* the loop ends only after the lookup */
+    resolver_answer(1); /* the loop ends only after the lookup */
 }
 
 START_TEST(a_name_nobody_answers_for_does_not_keep_others_waiting)
 {
     on_both = stop_and_answer;
-    sem_init(&slow_answers, 0, 0);
     struct address slow = {.host = SLOW_NAME, .port = at.port};
     struct address quick = {.host = "localhost", .port = at.port};
     ck_assert_int_eq(net_dial(net, &slow, 10, on_dial_failed, NULL), DKV_OK);

@@ -1,0 +1,12 @@
+/* resolver.h - getaddrinfo() as libuv finds it in a program that has resolver.c among its sources. It knows
+ * two names more than the machine's, to which it leaves all others. */
+#ifndef DKV_TEST_LIB_RESOLVER_H
+#define DKV_TEST_LIB_RESOLVER_H
+
+#define SLOW_NAME "slow.test" /* 127.0.0.1, but it says so only when told to */
+#define TWO_NAME  "two.test"  /* 127.0.0.1 and 127.0.0.2 */
+
+/* The first n lookups of SLOW_NAME in this process may end, be they under way or yet to come. */
+void resolver_answer(unsigned n);
+
+#endif
