@@ -26,7 +26,8 @@
  *
  * Threads. A client that was opened without a loop may be used by any number of threads at once; they share
  * its connections, and it has no thread of its own: calls leave and go on only while somebody waits. One on a
- * loop belongs to the thread that runs the loop. Host names are resolved by threads of libuv's pool.
+ * loop belongs to the thread that runs the loop. Only a host name is resolved by a thread, which takes no
+ * signals and ends with its lookup; dkv_close() does not wait for it.
  *
  * fork(). A client stays with the process that opened it. In a child its calls end with DKV_CANCELED and
  * dkv_close() does nothing; the child opens one of its own.

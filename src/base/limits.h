@@ -72,6 +72,7 @@
 #define CONN_PROBE_S          300u   /* of silence; then the kernel asks whether the other end is there */
 #define CONNS_MEMORY_PART     8u     /* all of them together take up to this part of --max-memory beside it */
 #define CURSORS_MAX           1024u  /* scans of Redis clients whose places a node remembers */
+#define LOOKUPS_LEFT_MAX      64u    /* of names, in a client's process, that were given up and still hang */
 
 /* HTTP */
 #define WEB_HEAD_BYTES_MAX   (16u << 10)

@@ -9,10 +9,12 @@ libclient_a_SOURCES = \
 	src/client/route.c src/client/route.h \
 	src/client/uv.c src/client/uv_internal.h \
 	src/client/uv_crew.c src/client/uv_crew.h \
+	src/client/uv_lookup.c src/client/uv_lookup.h \
 	src/client/uv_socket.c
 
 # libdkv: the same code behind include/dkv.h as a shared library. What it needs is position independent and hides its
-# symbols (SHARED_CFLAGS), so one link makes it and no libtool is needed.
+# symbols (SHARED_CFLAGS), so one link makes it and no libtool is needed. It is never unloaded (nodelete): the thread
+# of a lookup may outlive its client.
 include_HEADERS = include/dkv.h
 dist_man_MANS += doc/libdkv.3
 dist_doc_DATA = doc/example.c
@@ -23,7 +25,7 @@ EXTRA_DIST += src/client/dkv.map
 CLEANFILES += libdkv.so.0
 libdkv_archives = libclient.a libtopo.a libproto.a libbase.a
 libdkv.so.0: $(libdkv_archives) $(srcdir)/src/client/dkv.map
-	$(AM_V_CCLD)$(CC) -shared -o $@ $(MODE_CFLAGS) $(CFLAGS) $(LDFLAGS) -Wl,-z,relro -Wl,-z,now -Wl,-soname,$@ \
+	$(AM_V_CCLD)$(CC) -shared -o $@ $(MODE_CFLAGS) $(CFLAGS) $(LDFLAGS) -Wl,-z,relro,-z,now,-z,nodelete -Wl,-soname,$@ \
 	    -Wl,--version-script=$(srcdir)/src/client/dkv.map -Wl,--whole-archive libclient.a -Wl,--no-whole-archive \
 	    $(libdkv_archives) -Wl,--as-needed $(UV_LIBS) $(MSGPACK_LIBS) $(XXHASH_LIBS) -lpthread
 install-exec-local: libdkv.so.0

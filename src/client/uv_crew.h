@@ -38,9 +38,8 @@ void crew_wait(struct crew *c, struct crew_wait *w);
 /* Inside, from a callback: it is there. */
 void crew_done(struct crew *c, struct crew_wait *w);
 
-/* Inside: cancel all calls and close the client; no more may begin. Waits for names that are being resolved.
- * Those who wait are told by the callbacks of their calls, as ever; and a call that is done may still be
- * waited for. */
+/* Inside: cancel all calls and close the client; no more may begin. Those who wait are told by the callbacks
+ * of their calls, as ever; and a call that is done may still be waited for. */
 void crew_close(struct crew *c);
 
 /* Outside, after crew_close(): nobody comes any more. */

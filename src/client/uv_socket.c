@@ -11,24 +11,23 @@
 #include "client/uv_internal.h"
 
 #include "base/mem.h"
+#include "client/uv_lookup.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 struct client_socket {
     struct client *client;
     int conn; /* of the core; below 0: nobody's any more */
-    bool resolving;
     bool connected;
     bool closing; /* of poll */
     int fd;       /* watched by poll; below 0: there is none */
     uv_poll_t poll;
-    uv_getaddrinfo_t resolve;
+    struct lookup *lookup;  /* under way; NULL: none */
     struct addrinfo *found; /* owned */
     unsigned addresses;     /* in it, */
     unsigned tried;         /* of them, */
@@ -61,9 +60,10 @@ void socket_drop(struct client_socket *s)
 {
     s->client->sockets[s->conn] = NULL;
     s->conn = -1;
-    if (s->resolving) {
-        uv_cancel((uv_req_t *)&s->resolve); /* its callback frees, canceled or not */
-    } else if (s->fd >= 0) {
+    if (s->lookup != NULL) {
+        lookup_cancel(s->lookup);
+    }
+    if (s->fd >= 0) {
         socket_close(s);
     } else if (!s->closing) {
         socket_free(s);
@@ -269,33 +269,31 @@ static void socket_on_event(uv_poll_t *poll, int status, int events)
     }
 }
 
-static void socket_on_resolve(uv_getaddrinfo_t *req, int status, struct addrinfo *found)
+static void socket_on_found(void *ctx, struct addrinfo *found, const char *why)
 {
-    struct client_socket *s = CONTAINER(req, struct client_socket, resolve);
-    s->resolving = false;
-    s->found = found;
-    for (s->addresses = 0; found != NULL; found = found->ai_next) {
-        s->addresses++;
-    }
-    s->err = status < 0 ? status : UV_EAI_NODATA;
-    if (s->conn < 0) {
-        socket_free(s);
+    struct client_socket *s = ctx;
+    s->lookup = NULL;
+    if (found == NULL) {
+        socket_broken(s, why);
         return;
     }
+    for (s->found = found; found != NULL; found = found->ai_next) {
+        s->addresses++;
+    }
     client_touch(s->client);
-    if (s->addresses == 0 || client_core_on_resolved(&s->client->core, (unsigned)s->conn, client_now_ms())) {
+    if (client_core_on_resolved(&s->client->core, (unsigned)s->conn, client_now_ms())) {
         socket_try_next(s);
     }
 }
 
-static int socket_resolve(struct client_socket *s, const struct address *to)
+static void socket_resolve(struct client_socket *s, const struct address *to)
 {
-    char port[8];
-    snprintf(port, sizeof port, "%u", (unsigned)to->port);
-    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    int err = uv_getaddrinfo(s->client->loop, &s->resolve, socket_on_resolve, to->host, port, &hints);
-    s->resolving = err == 0;
-    return err;
+    const char *why = NULL;
+    client_core_on_resolving(&s->client->core, (unsigned)s->conn);
+    s->lookup = lookup_start(s->client->loop, to, socket_on_found, s, &why);
+    if (s->lookup == NULL) {
+        socket_broken(s, why);
+    }
 }
 
 void socket_open(struct client *c, unsigned conn, const struct address *to)
@@ -320,8 +318,7 @@ void socket_open(struct client *c, unsigned conn, const struct address *to)
     } else if (uv_ip6_addr(to->host, to->port, &v6) == 0) {
         err = socket_connect(s, (const struct sockaddr *)&v6, sizeof v6);
     } else {
-        client_core_on_resolving(&c->core, conn);
-        err = socket_resolve(s, to);
+        socket_resolve(s, to);
     }
     if (err < 0) {
         socket_broken(s, uv_strerror(err));

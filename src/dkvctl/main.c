@@ -41,8 +41,8 @@ int main(int argc, char **argv)
     net_fill_descriptors();
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
-    setenv("RES_OPTIONS", "timeout:2 attempts:1",
-           0); /* the process cannot end before its last lookup: 10 s if unbounded */
+    /* With the resolver's usual 5 s the second name server would be asked when a call's time is over. */
+    setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);
     int code = main_run(&ctl, argc, argv);
     session_close(&ctl);
     seen_close(&ctl);

@@ -20,6 +20,7 @@ exported=$(nm -D --defined-only "$lib" | sed -nE 's/.* T ([^@]*).*/\1/p' | LC_AL
 named() { LC_ALL=C sort -u | grep -vx dkv_str; } # that one is in the header, for the compiler
 [[ -n $exported ]] || fail "nothing is exported"
 [[ $(nm -D --defined-only "$lib" | grep -cv ' [TA] ') == 0 ]] || fail "more than functions: $(nm -D --defined-only "$lib")"
+readelf -d "$lib" | grep NODELETE >/dev/null || fail "dlclose() could take the code from under the thread of a lookup"
 [[ $(grep -oE '\bdkv_[a-z_]+\(' "$top/include/dkv.h" | tr -d '(' | named) == "$exported" ]] || fail "the header differs"
 [[ $(sed -nE 's/^ +(dkv_[a-z_]+);$/\1/p' "$top/src/client/dkv.map" | named) == "$exported" ]] || fail "the script differs"
 [[ $(sed -nE 's/^\.F[no] "?(dkv_[a-z_]+).*/\1/p' "$top/doc/libdkv.3" | named) == "$exported" ]] || fail "the page differs"

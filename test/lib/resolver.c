@@ -1,4 +1,4 @@
-/* resolver.c - lookups run in libuv's pool; a slow one takes a number and waits for its turn. */
+/* resolver.c - lookups run on other threads than the test; a slow one takes a number and waits for its turn. */
 #include "resolver.h"
 
 #include <dlfcn.h>
@@ -21,10 +21,20 @@ void resolver_answer(unsigned n)
     pthread_mutex_unlock(&lock);
 }
 
+void resolver_await(unsigned n)
+{
+    pthread_mutex_lock(&lock);
+    while (begun < n) {
+        pthread_cond_wait(&told, &lock);
+    }
+    pthread_mutex_unlock(&lock);
+}
+
 static void resolver_wait(void)
 {
     pthread_mutex_lock(&lock);
     unsigned mine = ++begun;
+    pthread_cond_broadcast(&told);
     while (answered < mine) {
         pthread_cond_wait(&told, &lock);
     }

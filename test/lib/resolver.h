@@ -1,4 +1,4 @@
-/* resolver.h - getaddrinfo() as libuv finds it in a program that has resolver.c among its sources. It knows
+/* resolver.h - the getaddrinfo() of a program that has resolver.c among its sources, also for libuv. It knows
  * two names more than the machine's, to which it leaves all others. */
 #ifndef DKV_TEST_LIB_RESOLVER_H
 #define DKV_TEST_LIB_RESOLVER_H
@@ -8,5 +8,8 @@
 
 /* The first n lookups of SLOW_NAME in this process may end, be they under way or yet to come. */
 void resolver_answer(unsigned n);
+
+/* Wait until n lookups of SLOW_NAME have begun. */
+void resolver_await(unsigned n);
 
 #endif

@@ -9,6 +9,7 @@ int main(void)
     srunner_add_suite(runner, direct_suite());
     srunner_add_suite(runner, dkv_suite());
     srunner_add_suite(runner, dkv_threads_suite());
+    srunner_add_suite(runner, lookup_suite());
     srunner_add_suite(runner, once_suite());
     srunner_add_suite(runner, uv_suite());
     srunner_run_all(runner, CK_ENV);

@@ -8,6 +8,7 @@ Suite *client_suite(void);
 Suite *direct_suite(void);
 Suite *dkv_suite(void);
 Suite *dkv_threads_suite(void);
+Suite *lookup_suite(void);
 Suite *once_suite(void);
 Suite *uv_suite(void);
 

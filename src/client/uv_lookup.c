@@ -1,0 +1,157 @@
+/* uv_lookup.c - see uv_lookup.h.
+ *
+ * Happy path: the thread asks (lookup_run) and rings; the loop joins it and tells the caller (lookup_on_bell).
+ *
+ * What can go wrong: the lookup is canceled, and nothing can stop a thread that waits for a name server. It
+ * is left to itself, never rings, and whichever of thread and loop lets go last frees. Such threads outlive
+ * their client, so they are counted for the process, and libdkv.so is never unloaded (local.mk). */
+#include "client/uv_lookup.h"
+
+#include "base/err.h"
+#include "base/limits.h"
+#include "base/mem.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+enum lookup_state {
+    LOOKUP_ASKED,
+    LOOKUP_ANSWERED, /* the thread came first, */
+    LOOKUP_LEFT,     /* or the cancel did */
+};
+
+struct lookup {
+    struct address of;
+    lookup_cb cb;
+    void *ctx;
+    uv_async_t bell;
+    pthread_t thread;
+    atomic_uint holders;  /* thread and loop */
+    pthread_mutex_t lock; /* of state, and so that the bell is not closed while it is rung */
+    enum lookup_state state;
+    struct addrinfo *found; /* owned; with the next, the thread's alone until it is joined */
+    const char *why;
+};
+
+static atomic_uint lookups_left;
+
+static void lookup_release(struct lookup *l)
+{
+    if (atomic_fetch_sub(&l->holders, 1) > 1) {
+        return;
+    }
+    if (l->found != NULL) {
+        freeaddrinfo(l->found);
+    }
+    pthread_mutex_destroy(&l->lock);
+    mem_free(l);
+}
+
+/* ---- the thread --------------------------------------------------------------------------------------- */
+
+static void *lookup_run(void *arg)
+{
+    static const struct addrinfo want = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+    struct lookup *l = arg;
+    char port[8];
+    snprintf(port, sizeof port, "%u", (unsigned)l->of.port);
+    int code = getaddrinfo(l->of.host, port, &want, &l->found);
+    if (code != 0) {
+        l->why = code == EAI_SYSTEM && errno != 0 ? uv_strerror(-errno) : gai_strerror(code);
+    }
+    pthread_mutex_lock(&l->lock);
+    if (l->state == LOOKUP_LEFT) {
+        atomic_fetch_sub(&lookups_left, 1);
+    } else {
+        l->state = LOOKUP_ANSWERED;
+        uv_async_send(&l->bell);
+    }
+    pthread_mutex_unlock(&l->lock);
+    lookup_release(l);
+    return NULL;
+}
+
+/* It inherits the mask, and so takes no signal. */
+static bool lookup_make_thread(struct lookup *l)
+{
+    sigset_t all;
+    sigset_t before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    bool is_made = pthread_create(&l->thread, NULL, lookup_run, l) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return is_made;
+}
+
+/* ---- the loop ----------------------------------------------------------------------------------------- */
+
+static void lookup_on_closed(uv_handle_t *bell)
+{
+    lookup_release(bell->data);
+}
+
+void lookup_cancel(struct lookup *l)
+{
+    pthread_mutex_lock(&l->lock);
+    bool hangs = l->state == LOOKUP_ASKED;
+    if (hangs) {
+        l->state = LOOKUP_LEFT;
+        atomic_fetch_add(&lookups_left, 1);
+    }
+    pthread_mutex_unlock(&l->lock);
+    if (hangs) {
+        pthread_detach(l->thread);
+    } else {
+        pthread_join(l->thread, NULL); /* it has only to return */
+    }
+    uv_close((uv_handle_t *)&l->bell, lookup_on_closed);
+}
+
+static void lookup_on_bell(uv_async_t *bell)
+{
+    struct lookup *l = bell->data;
+    lookup_cancel(l); /* the memory stays until the bell is closed */
+    struct addrinfo *found = l->found;
+    l->found = NULL;
+    l->cb(l->ctx, found, l->why);
+}
+
+static void lookup_on_fork(void)
+{
+    atomic_store(&lookups_left, 0); /* the child has none of these threads */
+}
+
+static void lookup_watch_forks(void)
+{
+    pthread_atfork(NULL, NULL, lookup_on_fork);
+}
+
+struct lookup *lookup_start(uv_loop_t *loop, const struct address *of, lookup_cb cb, void *ctx,
+                            const char **why)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, lookup_watch_forks);
+    if (atomic_load(&lookups_left) >= LOOKUPS_LEFT_MAX) {
+        *why = "too many lookups hang: no name server answers";
+        return NULL;
+    }
+    struct lookup *l = mem_zalloc(1, sizeof *l);
+    if (l == NULL) {
+        *why = err_text(DKV_NO_MEMORY);
+        return NULL;
+    }
+    *l = (struct lookup){.of = *of, .cb = cb, .ctx = ctx, .holders = 2, .lock = PTHREAD_MUTEX_INITIALIZER};
+    uv_async_init(loop, &l->bell, lookup_on_bell); /* it cannot fail: the loop has the descriptor already */
+    l->bell.data = l;
+    if (!lookup_make_thread(l)) {
+        atomic_store(&l->holders, 1);
+        uv_close((uv_handle_t *)&l->bell, lookup_on_closed);
+        *why = "cannot make a thread to look up the name (see ulimit -u and pids.max)";
+        return NULL;
+    }
+    return l;
+}
