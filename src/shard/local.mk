@@ -57,6 +57,7 @@ libshard_a_SOURCES = \
 	src/shard/snapshot_fetch.c \
 	src/shard/snapshot_load.c \
 	src/shard/snapshot_load.h \
+	src/shard/snapshot_scrub.c \
 	src/shard/snapshot_serve.c \
 	src/shard/snapshot_start.c \
 	src/shard/snapshot_take.c \

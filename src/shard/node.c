@@ -341,6 +341,7 @@ void node_snapshot_now(struct node *n, uint32_t shard)
 {
     if (n->state == NODE_VOTING) {
         snapshots_ask(n->snapshots, shard);
+        snapshots_scrub(n->snapshots, shard);
     }
 }
 

@@ -1,5 +1,5 @@
-/* snapshots.c - see snapshots.h: whose turn it is, what counts, and the end. The start, taking, fetching and
- * serving have files of their own.
+/* snapshots.c - see snapshots.h: whose turn it is, what counts, and the end. The start, taking, fetching,
+ * serving and reading back have files of their own.
  *
  * How much disk a node needs. L: keys and values of all replicas here, or of each its snapshot if that is
  * larger; F: the largest of them; H: what the journal may hold back, the larger of --snapshot-bytes and
@@ -333,6 +333,7 @@ void snapshots_ask_all(struct snapshots *s)
     snapshots_end_reuse(s); /* whoever asks expects the journal to shrink */
     for (uint32_t i = 0; i < s->groups; i++) {
         snapshots_ask(s, i);
+        snapshots_scrub(s, i);
     }
 }
 

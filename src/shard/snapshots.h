@@ -16,6 +16,8 @@
  * (replica_install), and on its INSTALL effect the replica takes the state over. What is not wanted any more
  * by then is dropped.
  *
+ * Reading back (snapshot_scrub.c): on request, the file of a group that has nothing new.
+ *
  * A snapshot file is no journal: when writing one fails, it is given up, never trusted and tried again later;
  * the journal holds back what it would have stood for.
  *
@@ -56,8 +58,13 @@ void snapshots_piece(struct snapshots *s, uint32_t from, struct slice body, uint
 /* As node_read_snapshot(). */
 dkv_err snapshots_read(struct snapshots *s, struct snapshot_read *op, uint64_t now_ms) MUST_CHECK;
 
-/* Take one of that group, or of all, as soon as possible. */
+/* Take one of that group as soon as possible, if it has applied anything since its last. */
 void snapshots_ask(struct snapshots *s, uint32_t group);
+
+/* If it has not: read its file back, and write it once more if it is missing or damaged. */
+void snapshots_scrub(struct snapshots *s, uint32_t group);
+
+/* Both, for all groups. */
 void snapshots_ask_all(struct snapshots *s);
 
 /* Nothing, unless those of a group find no room, or fail or cannot be read again and again. */

@@ -1,4 +1,5 @@
-/* snapshots_internal.h - the insides of snapshots.h: the takes, one fetch, the files being served. */
+/* snapshots_internal.h - the insides of snapshots.h: the takes, one fetch, one scrub, the files being
+ * served. */
 #ifndef DKV_SHARD_SNAPSHOTS_INTERNAL_H
 #define DKV_SHARD_SNAPSHOTS_INTERNAL_H
 
@@ -24,6 +25,7 @@ struct snapshot_marked {
     uint64_t memory;         /* image_memory() when it was taken, loaded or installed */
     uint64_t given;          /* a bit for each node, by its number modulo 64, that was sent its last piece */
     bool suspect;            /* it could not be read, or was asked for again: it may be written once more */
+    bool unscrubbed;         /* it waits to be read back */
     uint64_t outgrew;        /* so many bytes of the next one did not fit on the disk; 0: they did, */
     uint64_t outgrew_memory; /* and image_memory() was this */
     uint32_t failures;       /* of attempts at the next one, */
@@ -176,6 +178,16 @@ void serve_turn(struct snapshots *s, uint64_t now_ms);
 uint64_t serve_deadline(const struct snapshots *s);
 void serve_end(struct snapshots *s); /* no job is on its way: close all files */
 
+/* ---- reading back (snapshot_scrub.c) ------------------------------------------------------------------- */
+
+struct scrub {
+    struct snapshot_job job;
+    bool busy;
+    struct snapfile_id id;
+    uint64_t hash; /* of the file, as it was written */
+    dkv_err err;   /* out of the job */
+};
+
 /* ---- all together (snapshots.c) ----------------------------------------------------------------------- */
 
 struct snapshots {
@@ -191,6 +203,7 @@ struct snapshots {
     uint32_t asked_n;
     struct take *takes; /* newest first */
     struct fetch fetch;
+    struct scrub scrub;
     struct serving served[SNAPSHOT_SERVED_MAX];
     uint64_t look_ms;     /* no take begins before */
     uint64_t retry_ms;    /* the last pause after a failure; 0: the last attempt did not fail */

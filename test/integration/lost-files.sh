@@ -41,6 +41,18 @@ node_start n1
 cluster_wait_ready
 expect_out Augsburg ctl get city
 
+say "snapshots that are removed under the running node are written again on request, though nothing is new"
+has_taken() { (($(grep -c event=snapshot_taken "$DIR/n1.log") == $1)); }
+expect 0 ctl snapshot
+wait_until 10 "snapshots of the shard and of group 0" has_taken 2
+rm "$DIR"/n1/snapshots/*.snap
+expect 0 ctl snapshot
+wait_until 10 "both once more" has_taken 4
+node_stop n1
+node_start n1
+cluster_wait_ready
+expect_out Augsburg ctl get city
+
 say "a write into a journal that was removed is not acknowledged"
 rm "$DIR"/n1/journal/*
 ! quiet ctl -t 2s put city Munich || fail "it was acknowledged"

@@ -39,6 +39,7 @@ int main(void)
     srunner_add_suite(runner, snapshots_suite());
     srunner_add_suite(runner, steady_suite());
     srunner_add_suite(runner, apart_suite());
+    srunner_add_suite(runner, scrub_suite());
     srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);
     srunner_free(runner);

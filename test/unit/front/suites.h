@@ -30,6 +30,7 @@ Suite *http_suite(void);
 Suite *http_head_suite(void);
 Suite *http_watch_suite(void);
 Suite *lives_suite(void);
+Suite *scrub_suite(void);
 Suite *sessions_suite(void);
 Suite *snapshots_suite(void);
 Suite *steady_suite(void);
