@@ -1,6 +1,6 @@
 /* uv_lookup.c - see uv_lookup.h.
  *
- * Happy path: the thread asks (lookup_run) and rings; the loop joins it and tells the caller (lookup_on_bell).
+ * Happy path: the thread asks (lookup_run) and rings; the loop joins it and calls back (lookup_on_bell).
  *
  * What can go wrong: the lookup is canceled, and nothing can stop a thread that waits for a name server. It
  * is left to itself, never rings, and whichever of thread and loop lets go last frees. Such threads outlive

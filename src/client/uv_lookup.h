@@ -12,7 +12,7 @@
 
 struct lookup; /* opaque */
 
-/* The lookup is gone. Takes found, for freeaddrinfo(); NULL: there is no address, and why is a static text. */
+/* The lookup is gone. Takes found, for freeaddrinfo(); NULL: no address, and why is a static text. */
 typedef void (*lookup_cb)(void *ctx, struct addrinfo *found, const char *why);
 
 /* The callback fires once, from the loop. NULL: it never will, and *why is a static text: no memory, no

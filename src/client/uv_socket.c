@@ -277,7 +277,8 @@ static void socket_on_found(void *ctx, struct addrinfo *found, const char *why)
         socket_broken(s, why);
         return;
     }
-    for (s->found = found; found != NULL; found = found->ai_next) {
+    s->found = found;
+    for (s->addresses = 0; found != NULL; found = found->ai_next) {
         s->addresses++;
     }
     client_touch(s->client);

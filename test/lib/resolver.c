@@ -1,4 +1,4 @@
-/* resolver.c - lookups run on other threads than the test; a slow one takes a number and waits for its turn. */
+/* resolver.c - lookups run on other threads; a slow one takes a number and waits for its turn. */
 #include "resolver.h"
 
 #include <dlfcn.h>
