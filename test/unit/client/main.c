@@ -12,6 +12,7 @@ int main(void)
     srunner_add_suite(runner, lookup_suite());
     srunner_add_suite(runner, once_suite());
     srunner_add_suite(runner, uv_suite());
+    srunner_set_fork_status(runner, CK_FORK); /* whatever CK_FORK says: lookups are left hanging */
     srunner_run_all(runner, CK_ENV);
     int failed = srunner_ntests_failed(runner);
     srunner_free(runner);
