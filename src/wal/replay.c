@@ -467,17 +467,17 @@ static dkv_err replay_segment(struct replay *r, size_t i)
     return replay_go_over(r, &h);
 }
 
-/* Say that a batch was begun where the journal ends. If not even its header got there, nobody can tell it
- * from what an older segment has left. */
-static void replay_warn_of_tail(const struct replay *r)
+/* Say so if a batch was begun at that place of the file r->name, where the journal ends. If not even its
+ * header got there, nobody can tell it from what an older segment has left. */
+static void replay_warn_of_tail(const struct replay *r, struct disk_file *file, uint64_t generation,
+                                uint64_t offset)
 {
-    const struct replay_end *end = r->end;
     uint8_t head[BATCH_HEAD_BYTES];
     size_t got = 0;
-    dkv_err err = end->file->ops->read(end->file, end->offset, head, sizeof head, &got);
-    if (err == DKV_OK && batch_resembles(slice_of(head, got), end->last.generation)) {
-        log_warn("event=journal_tail_cut file=%s offset=%" PRIu64 " after_batch=%" PRIu64, r->name,
-                 end->offset, end->number);
+    dkv_err err = file->ops->read(file, offset, head, sizeof head, &got);
+    if (err == DKV_OK && batch_resembles(slice_of(head, got), generation)) {
+        log_warn("event=journal_tail_cut file=%s offset=%" PRIu64 " after_batch=%" PRIu64, r->name, offset,
+                 r->end->number);
     }
 }
 
@@ -492,6 +492,8 @@ static dkv_err replay_reopen(struct replay *r)
         if (err != DKV_OK) {
             return replay_fails(r, err);
         }
+        /* One whose only batch has a damaged header passes for the spare one, too. */
+        replay_warn_of_tail(r, end->spare_file, end->spare.generation, SEGMENT_HEAD_BYTES);
     }
     segment_name(end->last.generation, r->name);
     dkv_err err = disk->ops->open(disk, r->name, &end->file);
@@ -499,7 +501,7 @@ static dkv_err replay_reopen(struct replay *r)
         return replay_fails(r, err);
     }
     if (r->ended) {
-        replay_warn_of_tail(r);
+        replay_warn_of_tail(r, end->file, end->last.generation, end->offset);
     }
     return DKV_OK;
 }

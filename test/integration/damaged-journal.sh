@@ -169,7 +169,7 @@ mv "$DIR/n1" "$DIR/killed"
 for damage in 44 $((all - durable - 8)); do # in the header and near the end of what was not called durable
     cp -r "$DIR/killed" "$DIR/n1"
     : >"$DIR/n1.log"
-    printf '\xa5' | dd of="$(seg "$segment")" bs=1 seek=$((durable + damage)) conv=notrunc status=none
+    "$BIN/flips" turn "$(seg "$segment")" $((8 * (durable + damage)))
     starts_and_serves
     grep -q "event=journal_tail_cut file=$(basename "$(seg "$segment")") offset=$durable" "$DIR/n1.log" ||
         fail "the tail at $durable was not cut: $(grep tail "$DIR/n1.log")"

@@ -1,10 +1,12 @@
 /* test_damage.c - a disk that lost what it had promised to keep is noticed. */
+#include "base/log.h"
 #include "base/rng.h"
 #include "unit/wal/rig.h"
 #include "wal/batch.h"
 #include "wal/segment.h"
 
 #include <check.h>
+#include <unistd.h>
 
 Suite *damage_suite(void);
 
@@ -316,6 +318,47 @@ START_TEST(a_mark_lost_with_the_closing_batch_loses_no_records)
 }
 END_TEST
 
+/* Open and close it. Returns its warnings, valid until the next call. */
+static const char *warnings_of_a_start(void)
+{
+    static char text[1024];
+    int ends[2];
+    int before = dup(STDERR_FILENO);
+    ck_assert_int_eq(pipe(ends), 0);
+    dup2(ends[1], STDERR_FILENO);
+    log_set_level(LOG_WARN);
+    dkv_err err = rig_open(&rig);
+    log_set_level(LOG_ERROR);
+    dup2(before, STDERR_FILENO);
+    close(before);
+    close(ends[1]);
+    ssize_t n = read(ends[0], text, sizeof text - 1);
+    close(ends[0]);
+    text[n < 0 ? 0 : n] = '\0';
+    ck_assert_int_eq(err, DKV_OK);
+    rig_start(&rig);
+    rig_close(&rig);
+    return text;
+}
+
+/* Damaged in its header, where it makes the segment look like the spare one, or in its body. */
+START_TEST(a_tail_that_is_the_first_batch_of_its_segment_is_cut_with_one_warning)
+{
+    struct segment_header segment;
+    struct batch_header h;
+    struct slice image = memdisk_get(rig.disk, rig_segment(LAST));
+    struct slice first = slice_of(image.data + SEGMENT_HEAD_BYTES, image.len - SEGMENT_HEAD_BYTES);
+    ck_assert(segment_decode(image, &segment));
+    ck_assert(batch_decode(first, segment_seed(&segment.owner), LAST, &h));
+    size_t damaged = SEGMENT_HEAD_BYTES + (_i == 0 ? BATCH_HEAD_BYTES : h.length) - 1;
+    memdisk_zero(rig.disk, rig_segment(LAST), SEGMENT_HEAD_BYTES + h.length, SMALL);
+    memdisk_flip(rig.disk, rig_segment(LAST), 8 * damaged);
+    const char *said = warnings_of_a_start();
+    ck_assert_ptr_nonnull(strstr(said, "event=journal_tail_cut file=00000000000000000004.seg offset=64 "));
+    ck_assert_str_eq(warnings_of_a_start(), "");
+}
+END_TEST
+
 START_TEST(a_batch_embedded_in_a_value_is_not_taken_for_one)
 {
     /* The owner of a key stores what a later batch looks like, of another node: no checksum of this journal.
@@ -358,6 +401,7 @@ Suite *damage_suite(void)
     tcase_add_test(t, files_that_are_no_segments_are_left_alone);
     tcase_add_test(t, a_spare_segment_that_was_never_headed_is_made_again);
     tcase_add_test(t, a_mark_lost_with_the_closing_batch_loses_no_records);
+    tcase_add_loop_test(t, a_tail_that_is_the_first_batch_of_its_segment_is_cut_with_one_warning, 0, 2);
     tcase_add_test(t, a_batch_embedded_in_a_value_is_not_taken_for_one);
     tcase_add_test(t, a_read_error_is_passed_on);
     suite_add_tcase(s, t);
