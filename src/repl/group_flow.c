@@ -84,12 +84,14 @@ void group_note_heard(struct group *g, const struct message *m)
     } else if (!rejects && peer->rejected) {
         peer->rejected = flow_is_no_news(g, peer, m);
     }
-    /* The later parts of a backlog are rejected, too: they neither count nor end the count. */
+    /* The later parts of a backlog are rejected, too: they neither count nor end the count, and they bring no
+     * verdict, or one burst of late rejections would be enough. */
     bool counts = known && m->term == g->term && match > 0;
-    peer->denials = counts ? peer->denials + flow_denies(m, match) : 0;
+    bool denies = counts && flow_denies(m, match);
+    peer->denials = counts ? peer->denials + denies : 0;
     peer->denies_ms = peer->denials > 1 ? peer->denies_ms : g->now;
-    peer->forgot =
-        peer->denials >= DENIALS && g->now - peer->denies_ms >= DENIAL_HEARTBEATS * g->heartbeat_ms;
+    bool insists = denies && g->now - peer->denies_ms >= DENIAL_HEARTBEATS * g->heartbeat_ms;
+    peer->forgot = peer->denials >= DENIALS && (insists || peer->forgot);
 }
 
 /* NULL: nothing was heard of it, or sent to it. */

@@ -287,6 +287,34 @@ START_TEST(a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothin
 }
 END_TEST
 
+/* It stood still. Many rejections from before its last acceptance come at once, and then, while it waits for
+ * a snapshot, only such of what it never had. */
+START_TEST(a_follower_whose_late_rejections_come_in_a_burst_has_forgotten_nothing)
+{
+    uint64_t leader;
+    uint64_t slow;
+    uint64_t match = 0;
+    struct cluster *c = flow_cluster(&leader, &slow);
+    flow_work(c, leader, 10, 100);
+    cluster_run(c, 500);
+    struct group *g = c->nodes[leader].group;
+    c->nodes[slow].cut = true;
+    flow_work(c, leader, 10, 100);
+    ck_assert(group_match(g, slow, &match));
+    struct message m = {
+        .kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = flow_status(c, leader).term};
+    for (unsigned i = 0; i < 130; i++) {
+        bool is_late = i < 30;
+        m.append_result.rejected = is_late ? match : flow_status(c, leader).last;
+        m.append_result.last_index = is_late ? match - 1 : match;
+        group_receive(g, c->now, &m);
+        cluster_run(c, is_late ? 1 : 100);
+        ck_assert(!group_has_forgotten(g, slow));
+    }
+    cluster_free(c);
+}
+END_TEST
+
 /* Entries under way when a snapshot was offered arrive before it, and are acknowledged. The leader's log
  * reaches back to them, so it asks for them again while the follower has nothing but a snapshot on its way
  * to the disk. */
@@ -386,6 +414,7 @@ Suite *group_flow_suite(void)
     tcase_add_test(t, a_rejection_of_what_is_acknowledged_since_leaves_later_entries_awaited);
     tcase_add_test(t, nothing_of_a_member_is_forgotten_for_others_that_were_heard);
     tcase_add_loop_test(t, a_leader_knows_a_follower_that_lost_what_it_had_acknowledged, 0, 2);
+    tcase_add_test(t, a_follower_whose_late_rejections_come_in_a_burst_has_forgotten_nothing);
     tcase_add_test(t, a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothing);
     tcase_add_test(t, a_follower_whose_disk_is_slow_to_install_a_snapshot_has_forgotten_nothing);
     tcase_add_test(t, an_entry_leaves_at_once_however_long_it_was_quiet_while_a_member_is_away);
