@@ -340,15 +340,14 @@ static void node_sweep(struct node *n, uint64_t now_ms)
 void node_snapshot_now(struct node *n, uint32_t shard)
 {
     if (n->state == NODE_VOTING) {
-        snapshots_ask(n->snapshots, shard);
-        snapshots_scrub(n->snapshots, shard);
+        snapshots_demand(n->snapshots, shard);
     }
 }
 
 void node_snapshot_all(struct node *n)
 {
     if (n->state == NODE_VOTING) {
-        snapshots_ask_all(n->snapshots);
+        snapshots_demand_all(n->snapshots);
     }
 }
 

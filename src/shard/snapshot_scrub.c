@@ -10,7 +10,6 @@
 #include "shard/snapshots_internal.h"
 
 #include "base/hash.h"
-#include "base/log.h"
 
 static dkv_err scrub_on_bytes(void *ctx, struct slice bytes)
 {
@@ -48,10 +47,9 @@ static void scrub_on_read(struct snapshot_job *j)
     }
     struct snapshot_marked *m = snapshots_marked(s, &c->id);
     if (m != NULL && m->words.hash == c->hash && c->err != DKV_OK && c->err != DKV_NO_MEMORY) {
-        log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", c->id.group,
-                 (unsigned long long)c->id.index, err_text(c->err));
+        snapshots_log_unread(&c->id, c->err);
         m->suspect = true;
-        snapshots_ask(s, c->id.group);
+        snapshots_ask(s, c->id.group); /* whatever is under way: unlike a follower, nobody asks again */
     }
     for (uint32_t i = 1; i <= s->groups && !c->busy; i++) { /* round about: new requests starve no group */
         m = &s->marked[(c->id.group + i) % s->groups];
@@ -61,7 +59,7 @@ static void scrub_on_read(struct snapshot_job *j)
     }
 }
 
-void snapshots_scrub(struct snapshots *s, uint32_t group)
+void scrub_ask(struct snapshots *s, uint32_t group)
 {
     struct group_snapshot about;
     struct replica *r = group < s->groups && !s->closing ? node_replica(s->node, group) : NULL;

@@ -159,8 +159,7 @@ static void serving_on_unread(struct snapshots *s, const struct serving *v, stru
     if (m != NULL && !serve_suspect(s, m, true)) {
         return;
     }
-    log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", group,
-             (unsigned long long)v->question.id.index, err_text(v->err));
+    snapshots_log_unread(&v->question.id, v->err);
     bool for_follower = v->to != s->node->config.self; /* a client can ask another replica */
     if (for_follower && snapshots_unread(s, group) >= SNAPSHOT_FAILURES_ILL) {
         serve_give_up(s, group);

@@ -204,6 +204,12 @@ void snapshots_failed(struct snapshots *s, uint32_t group, dkv_err err, uint64_t
     snapshots_ask(s, group);
 }
 
+void snapshots_log_unread(const struct snapfile_id *id, dkv_err err)
+{
+    log_warn("event=snapshot_unreadable shard=%u index=%llu err=\"%s\"", id->group,
+             (unsigned long long)id->index, err_text(err));
+}
+
 void snapshots_have_room(struct snapshots *s)
 {
     s->retry_ms = 0;
@@ -328,12 +334,17 @@ void snapshots_ask(struct snapshots *s, uint32_t group)
     }
 }
 
-void snapshots_ask_all(struct snapshots *s)
+void snapshots_demand(struct snapshots *s, uint32_t group)
+{
+    snapshots_ask(s, group);
+    scrub_ask(s, group);
+}
+
+void snapshots_demand_all(struct snapshots *s)
 {
     snapshots_end_reuse(s); /* whoever asks expects the journal to shrink */
     for (uint32_t i = 0; i < s->groups; i++) {
-        snapshots_ask(s, i);
-        snapshots_scrub(s, i);
+        snapshots_demand(s, i);
     }
 }
 

@@ -61,11 +61,10 @@ dkv_err snapshots_read(struct snapshots *s, struct snapshot_read *op, uint64_t n
 /* Take one of that group as soon as possible, if it has applied anything since its last. */
 void snapshots_ask(struct snapshots *s, uint32_t group);
 
-/* If it has not: read its file back, and write it once more if it is missing or damaged. */
-void snapshots_scrub(struct snapshots *s, uint32_t group);
-
-/* Both, for all groups. */
-void snapshots_ask_all(struct snapshots *s);
+/* An operator's request: the same, and if it has not, its file is read back, and written once more if it is
+ * missing or damaged. */
+void snapshots_demand(struct snapshots *s, uint32_t group);
+void snapshots_demand_all(struct snapshots *s);
 
 /* Nothing, unless those of a group find no room, or fail or cannot be read again and again. */
 void snapshots_explain(const struct snapshots *s, struct buf *out);

@@ -188,6 +188,9 @@ struct scrub {
     dkv_err err;   /* out of the job */
 };
 
+/* Read that group's file back, unless it has applied anything since. */
+void scrub_ask(struct snapshots *s, uint32_t group);
+
 /* ---- all together (snapshots.c) ----------------------------------------------------------------------- */
 
 struct snapshots {
@@ -233,6 +236,9 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
 
 /* A snapshot of that group could not be written: it is asked for again, after a pause. */
 void snapshots_failed(struct snapshots *s, uint32_t group, dkv_err err, uint64_t now_ms);
+
+/* Warn that this file could not be read, or is not what was written. */
+void snapshots_log_unread(const struct snapfile_id *id, dkv_err err);
 
 /* NULL: that file is not its group's one. */
 struct snapshot_marked *snapshots_marked(const struct snapshots *s, const struct snapfile_id *id);
