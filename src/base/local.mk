@@ -29,6 +29,7 @@ libbase_a_SOURCES = \
 	src/base/rng.h \
 	src/base/slice.h \
 	src/base/spares.c src/base/spares.h \
+	src/base/strays.c src/base/strays.h \
 	src/base/stream.h \
 	src/base/text.c src/base/text.h \
 	src/base/web.h

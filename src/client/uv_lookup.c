@@ -4,12 +4,13 @@
  *
  * What can go wrong: the lookup is canceled, and nothing can stop a thread that waits for a name server. It
  * is left to itself, never rings, and whichever of thread and loop lets go last frees. Such threads outlive
- * their client, so they are counted for the process, and libdkv.so is never unloaded (local.mk). */
+ * their client, so they are counted as strays, and libdkv.so is never unloaded (local.mk). */
 #include "client/uv_lookup.h"
 
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/strays.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -37,8 +38,6 @@ struct lookup {
     const char *why;
 };
 
-static atomic_uint lookups_left;
-
 static void lookup_release(struct lookup *l)
 {
     if (atomic_fetch_sub(&l->holders, 1) > 1) {
@@ -65,7 +64,7 @@ static void *lookup_run(void *arg)
     }
     pthread_mutex_lock(&l->lock);
     if (l->state == LOOKUP_LEFT) {
-        atomic_fetch_sub(&lookups_left, 1);
+        strays_remove();
     } else {
         l->state = LOOKUP_ANSWERED;
         uv_async_send(&l->bell);
@@ -100,7 +99,7 @@ void lookup_cancel(struct lookup *l)
     bool hangs = l->state == LOOKUP_ASKED;
     if (hangs) {
         l->state = LOOKUP_LEFT;
-        atomic_fetch_add(&lookups_left, 1);
+        strays_add();
     }
     pthread_mutex_unlock(&l->lock);
     if (hangs) {
@@ -120,22 +119,10 @@ static void lookup_on_bell(uv_async_t *bell)
     l->cb(l->ctx, found, l->why);
 }
 
-static void lookup_on_fork(void)
-{
-    atomic_store(&lookups_left, 0); /* the child has none of these threads */
-}
-
-static void lookup_watch_forks(void)
-{
-    pthread_atfork(NULL, NULL, lookup_on_fork);
-}
-
 struct lookup *lookup_start(uv_loop_t *loop, const struct address *of, lookup_cb cb, void *ctx,
                             const char **why)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, lookup_watch_forks);
-    if (atomic_load(&lookups_left) >= LOOKUPS_LEFT_MAX) {
+    if (strays_count() >= LOOKUPS_LEFT_MAX) {
         *why = "too many lookups hang: no name server answers";
         return NULL;
     }
