@@ -15,6 +15,9 @@
  *   NONE -> DIALING -> GREETING -> UP -> LEAVING -> NONE     (and to NONE from everywhere, when it breaks)
  *                          ^--------'                        (for the node's clock, with calls in flight)
  *
+ *   DIALING -> RESOLVING -> OVERDUE                          (if the endpoint is a name)
+ *      ^-----------'-----------'                             (when its addresses come)
+ *
  * Invariants:
  *   1. a call is in exactly one of: refused, waiting, in flight on one connection; and always in order;
  *   2. slots[message mod CONN_INFLIGHT_MAX] is the call in flight with that number;
