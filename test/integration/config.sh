@@ -59,8 +59,9 @@ expect_out '' "$BIN/dkvd" --config "$DIR/printed" --check-config
 expect_out '' "$BIN/dkvd" --name n1 --config "$conf" --check-config
 
 say "a host that does not resolve: 2; more connections than descriptors: 2"
-expect 2 timeout 60 "$BIN/dkvd" --name n1 --data-dir "$DIR/x" --insecure --client "no-such-host.invalid:$(client_port n1)" \
-    --peer "$(peer_of n1)"
+ask_no_name_server=RES_OPTIONS=attempts:0
+expect 2 timeout 60 env "$ask_no_name_server" "$BIN/dkvd" --name n1 --data-dir "$DIR/x" --insecure \
+    --client "no-such-host.invalid:$(client_port n1)" --peer "$(peer_of n1)"
 [[ $ERR == *no-such-host.invalid* ]] || fail "the message does not name the host: $ERR"
 few_files() { (ulimit -n 200 && exec timeout 10 "$BIN/dkvd" --name n1 --data-dir "$DIR/y" "$@"); }
 expect 2 few_files --max-conns 1000

@@ -49,6 +49,9 @@ int getaddrinfo(const char *node, const char *service, const struct addrinfo *wa
         resolver_wait();
         node = "127.0.0.1";
     }
+    if (node != NULL && strcmp(node, NO_NAME) == 0) {
+        return EAI_NONAME;
+    }
     if (node != NULL && strcmp(node, TWO_NAME) == 0) {
         int rc = resolve("127.0.0.1", service, want, found);
         return rc != 0 ? rc : resolve("127.0.0.2", service, want, &(*found)->ai_next);

@@ -9,6 +9,7 @@
 
 #include <check.h>
 #include <limits.h>
+#include <netdb.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -76,6 +77,12 @@ static void expect_good_end(pid_t child)
     ck_assert_int_eq(waitpid(child, &status, 0), child);
     ck_assert_int_eq(status, 0);
 }
+
+START_TEST(a_name_without_an_address_is_told_in_the_words_of_the_resolver)
+{
+    get_in_vain(NO_NAME ":1", gai_strerror(EAI_NONAME));
+}
+END_TEST
 
 START_TEST(closing_waits_for_no_name_server)
 {
@@ -152,6 +159,7 @@ Suite *lookup_suite(void)
     Suite *s = suite_create("lookup");
     TCase *t = tcase_create("threads"); /* also under ThreadSanitizer */
     tcase_set_timeout(t, 30);
+    tcase_add_test(t, a_name_without_an_address_is_told_in_the_words_of_the_resolver);
     tcase_add_test(t, closing_waits_for_no_name_server);
     tcase_add_test(t, a_signal_that_the_program_blocks_later_stays_pending);
     tcase_add_test(t, lookups_that_hang_are_bounded_and_give_their_room_back);

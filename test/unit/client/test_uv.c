@@ -179,7 +179,7 @@ END_TEST
 
 START_TEST(an_unresolvable_name_is_unavailable)
 {
-    struct address nowhere = {.host = "nowhere.invalid", .port = 1};
+    struct address nowhere = {.host = NO_NAME, .port = 1};
     const struct client_config config = {.endpoints = &nowhere, .endpoint_count = 1, .timeout_ms = 300};
     struct request req = {.op = OP_PUT, .key = slice_str("key")};
     struct reply rep;
