@@ -25,4 +25,4 @@ test_base_SOURCES = \
 	test/unit/base/test_slice.c \
 	test/unit/base/test_spares.c \
 	test/unit/base/test_text.c
-test_base_LDADD = libbase.a $(CHECK_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS)
+test_base_LDADD = libtest.a libbase.a $(CHECK_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS)

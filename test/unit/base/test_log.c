@@ -2,40 +2,19 @@
 #include "suites.h"
 
 #include "base/log.h"
+#include "lib/caught.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-static char caught[4096];
-
-/* From now on stderr is a pipe. */
-static int catch_stderr(void)
-{
-    int ends[2];
-    ck_assert_int_eq(pipe(ends), 0);
-    ck_assert_int_eq(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
-    close(ends[1]);
-    return ends[0];
-}
-
-/* One read(2) of it; a pipe keeps the pieces that one write(2) each has put in. */
-static size_t read_caught(int from)
-{
-    ssize_t n = read(from, caught, sizeof caught - 1);
-    ck_assert_int_gt(n, 0);
-    caught[n] = '\0';
-    return (size_t)n;
-}
-
 START_TEST(a_line_has_time_level_and_event)
 {
-    int from = catch_stderr();
+    caught_begin();
     log_info("event=move_done shard=%d ms=%d", 7, 812);
-    read_caught(from);
+    const char *caught = caught_text();
     int year, month, day, hour, minute, second, ms, at = 0;
     int fields = sscanf(caught, "%4d-%2d-%2dT%2d:%2d:%2d.%3dZ %n", &year, &month, &day, &hour, &minute,
                         &second, &ms, &at);
@@ -47,13 +26,13 @@ END_TEST
 
 START_TEST(what_is_above_the_level_is_silent)
 {
-    int from = catch_stderr();
+    caught_begin();
     log_set_level(LOG_WARN);
     log_info("event=info");
     log_debug("event=debug");
     log_warn("event=warn");
     log_error("event=error");
-    read_caught(from);
+    const char *caught = caught_text();
     ck_assert_ptr_null(strstr(caught, "event=info"));
     ck_assert_ptr_null(strstr(caught, "event=debug"));
     ck_assert_ptr_nonnull(strstr(caught, "warn event=warn\n"));
@@ -68,9 +47,11 @@ START_TEST(a_long_line_is_cut_and_still_a_line)
     char text[2000];
     memset(text, 'x', sizeof text);
     text[sizeof text - 1] = '\0';
-    int from = catch_stderr();
+    caught_begin();
     log_error("%s", text);
-    size_t n = read_caught(from);
+    const char *caught = caught_text();
+    size_t n = strlen(caught);
+    ck_assert_uint_gt(n, 0);
     ck_assert_int_eq(caught[n - 1], '\n');
     const char *message = strchr(caught, 'x');
     ck_assert_ptr_nonnull(message);
@@ -80,9 +61,11 @@ END_TEST
 
 START_TEST(control_bytes_cannot_forge_a_second_line)
 {
-    int from = catch_stderr();
+    caught_begin();
     log_error("event=x name=%s", "a\nb\x1b[31m\x7f");
-    size_t n = read_caught(from);
+    const char *caught = caught_text();
+    size_t n = strlen(caught);
+    ck_assert_uint_gt(n, 0);
     ck_assert_ptr_eq(strchr(caught, '\n'), caught + n - 1);
     ck_assert_ptr_nonnull(strstr(caught, "name=a?b?[31m?\n"));
 }
@@ -90,19 +73,19 @@ END_TEST
 
 START_TEST(bytes_that_are_no_character_or_a_terminal_obeys_are_not_shown)
 {
-    int from = catch_stderr();
+    caught_begin();
     log_error("event=x name=%s", "\xff\xc2\x9b\xc3\xa4\xe2\x82");
-    read_caught(from);
+    const char *caught = caught_text();
     ck_assert_ptr_nonnull(strstr(caught, "name=???\xc3\xa4??\n"));
 }
 END_TEST
 
 START_TEST(as_json_a_line_is_an_object_with_time_level_and_fields)
 {
-    int from = catch_stderr();
+    caught_begin();
     log_set_form(LOG_JSON);
     log_warn("event=move_done shard=%d reason=\"%s\"", 7, "a\nb");
-    read_caught(from);
+    const char *caught = caught_text();
     ck_assert_int_eq(strncmp(caught, "{\"time\":\"20", 11), 0);
     ck_assert_str_eq(
         strchr(caught, 'Z'),
@@ -117,14 +100,14 @@ START_TEST(the_longest_line_has_room_as_json)
         char text[2000];
         memset(text, fill[i], sizeof text);
         text[sizeof text - 1] = '\0';
-        int from = catch_stderr();
+        caught_begin();
         log_set_form(LOG_JSON);
         log_error("%s", text);
-        static char all[16384];
-        ssize_t n = read(from, all, sizeof all);
-        ck_assert_int_gt(n, 1024);
+        const char *all = caught_text();
+        size_t n = strlen(all);
+        ck_assert_uint_gt(n, 1024);
         ck_assert_int_eq(memcmp(all + n - 3, "\"}\n", 3), 0);
-        close(from);
+        caught_end();
     }
 }
 END_TEST
@@ -160,18 +143,21 @@ END_TEST
 START_TEST(lines_that_nobody_reads_are_counted_and_hold_nobody_up)
 {
     enum { LINES = 10000 };
-    int from = catch_stderr();
+    static char caught[LINES * 64];
+    int ends[2];
+    ck_assert_int_eq(pipe(ends), 0);
+    ck_assert_int_eq(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
     for (int i = 0; i < LINES; i++) {
         log_info("event=one");
     }
     unsigned taken = 0;
-    for (struct pollfd p = {.fd = from, .events = POLLIN}; poll(&p, 1, 0) > 0;) {
-        for (size_t i = read_caught(from); i > 0; i--) {
-            taken += caught[i - 1] == '\n';
-        }
+    for (ssize_t n = read(ends[0], caught, sizeof caught); n > 0; n--) { /* all that the pipe holds */
+        taken += caught[n - 1] == '\n';
     }
     log_info("event=again");
-    read_caught(from);
+    ssize_t n = read(ends[0], caught, sizeof caught - 1);
+    ck_assert_int_gt(n, 0);
+    caught[n] = '\0';
     char want[64];
     snprintf(want, sizeof want, "warn event=log_dropped lines=%u\n", LINES - taken);
     ck_assert_ptr_nonnull(strstr(caught, want));
@@ -182,9 +168,7 @@ END_TEST
 START_TEST(a_line_that_a_full_file_cut_is_counted_and_ended)
 {
     struct rlimit limit;
-    FILE *file = tmpfile();
-    ck_assert_ptr_nonnull(file);
-    ck_assert_int_eq(dup2(fileno(file), STDERR_FILENO), STDERR_FILENO);
+    caught_begin();
     ck_assert_int_eq(getrlimit(RLIMIT_FSIZE, &limit), 0);
     signal(SIGXFSZ, SIG_IGN);
     int cut = setrlimit(RLIMIT_FSIZE, &(struct rlimit){4, limit.rlim_max});
@@ -193,11 +177,9 @@ START_TEST(a_line_that_a_full_file_cut_is_counted_and_ended)
     int lifted = setrlimit(RLIMIT_FSIZE, &limit); /* first: assertions write to a file, too */
     ck_assert(cut == 0 && lifted == 0);
     log_info("event=again");
-    rewind(file);
-    read_caught(fileno(file));
+    const char *caught = caught_text();
     ck_assert_int_eq(caught[4], '\n');
     ck_assert_ptr_nonnull(strstr(caught, "warn event=log_dropped lines=2\n"));
-    ck_assert_int_eq(fclose(file), 0);
 }
 END_TEST
 

@@ -1,32 +1,24 @@
 /* test_request_log.c - lines about single requests. Each test runs in a process of its own, so stderr may be
  * replaced. */
 #include "base/log.h"
+#include "lib/caught.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
-
-static FILE *caught;
 
 /* What is logged from now on is kept. */
 static void catch_lines(void)
 {
-    caught = tmpfile();
-    ck_assert_ptr_nonnull(caught);
-    ck_assert_int_eq(dup2(fileno(caught), STDERR_FILENO), STDERR_FILENO);
+    caught_begin();
     log_set_level(LOG_INFO);
 }
 
 /* The nth line of that event from its event= on, without what time it took; NULL: there is none. */
 static const char *line(const char *event, unsigned nth)
 {
-    static char text[1u << 20];
-    ssize_t n = pread(fileno(caught), text, sizeof text - 1, 0);
-    ck_assert_int_ge(n, 0);
-    text[n] = '\0';
-    char *at = text;
+    char *at = caught_text();
     char begin[64];
     snprintf(begin, sizeof begin, "event=%s ", event);
     while ((at = strstr(at, begin)) != NULL && nth-- > 0) {

@@ -1,12 +1,12 @@
 /* test_damage.c - a disk that lost what it had promised to keep is noticed. */
 #include "base/log.h"
 #include "base/rng.h"
+#include "lib/caught.h"
 #include "unit/wal/rig.h"
 #include "wal/batch.h"
 #include "wal/segment.h"
 
 #include <check.h>
-#include <unistd.h>
 
 Suite *damage_suite(void);
 
@@ -321,20 +321,12 @@ END_TEST
 /* Open and close it. Returns its warnings, valid until the next call. */
 static const char *warnings_of_a_start(void)
 {
-    static char text[1024];
-    int ends[2];
-    int before = dup(STDERR_FILENO);
-    ck_assert_int_eq(pipe(ends), 0);
-    dup2(ends[1], STDERR_FILENO);
+    caught_begin();
     log_set_level(LOG_WARN);
     dkv_err err = rig_open(&rig);
     log_set_level(LOG_ERROR);
-    dup2(before, STDERR_FILENO);
-    close(before);
-    close(ends[1]);
-    ssize_t n = read(ends[0], text, sizeof text - 1);
-    close(ends[0]);
-    text[n < 0 ? 0 : n] = '\0';
+    const char *text = caught_text();
+    caught_end();
     ck_assert_int_eq(err, DKV_OK);
     rig_start(&rig);
     rig_close(&rig);
