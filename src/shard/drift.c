@@ -288,6 +288,7 @@ static bool drift_leads(const struct drift *d, const struct replica *r)
     return s->ready && !s->transferring && d->doubt == 0;
 }
 
+/* A verdict that failed is proposed again with the next report, and a last time at the end of the patience. */
 static void drift_on_written(struct replica_write *op, dkv_err err)
 {
     struct drift *d = CONTAINER(op, struct drift, write);
@@ -295,7 +296,6 @@ static void drift_on_written(struct replica_write *op, dkv_err err)
     if (err != DKV_OK) {
         log_debug("event=drift_entry shard=%u err=\"%s\"", d->group, err_text(err));
         d->due_ms = node_now(d->all->node) + DRIFT_REPEAT_MS;
-        d->count = true;
     }
 }
 
@@ -355,7 +355,7 @@ static void drift_judge(struct drift *d, struct replica *r, uint64_t now_ms)
         if (buf_ok(&d->value)) {
             drift_propose(d, COMMAND_VERDICT, now_ms);
         }
-        return;
+        break;
     }
     if (late) {
         d->late_ms = UINT64_MAX;

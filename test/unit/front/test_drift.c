@@ -1,6 +1,5 @@
 /* test_drift.c - a node whose memory fails, as its clients see it: whole nodes in virtual time. */
-#include "shard/drift.h"
-#include "shard/snapshots_internal.h"
+#include "shard/drift_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
@@ -14,11 +13,11 @@
 
 static struct world *world;
 
-static void setup(void)
+static void begin(uint32_t shards)
 {
     struct asked a;
     struct request p = put("key", "intact");
-    world = world_new(11, 3, 3, 1);
+    world = world_new(11, 3, 3, shards);
     world->drift_check_ms = CHECK_MS;
     for (uint32_t i = 1; i <= 3; i++) {
         world_start(world, i);
@@ -27,6 +26,11 @@ static void setup(void)
     ask(world, 1, &p, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);
     pass_ms(world, 500);
+}
+
+static void setup(void)
+{
+    begin(1);
 }
 
 static void teardown(void)
@@ -207,6 +211,34 @@ START_TEST(a_repair_that_cannot_be_finished_leaves_the_fetching_to_other_shards)
 }
 END_TEST
 
+/* The leader is made one whose map is older than that of the leader who asked for the check. */
+START_TEST(a_verdict_that_is_refused_is_given_up_and_other_shards_are_checked)
+{
+    begin(6);
+    uint32_t leader = world_leader(world, SHARD);
+    struct node *n = world->hosts[leader].node;
+    const struct drift *d = drift_of(n->drifts, SHARD);
+    for (uint64_t before = d->index; d->index == before;) {
+        world_step(world, world->now_ms + 1);
+    }
+    replica_set_level(node_replica(n, SHARD), MAP_LEVEL_LEAST);
+    uint64_t end_ms = world->now_ms + DRIFT_LATE_MS;
+    for (unsigned steps = 0; world_step(world, end_ms); steps++) {
+        ck_assert_uint_lt(steps, 10 * DRIFT_LATE_MS); /* it is not proposed without a pause */
+    }
+    uint32_t other = SHARD + 1;
+    while (other < 6 && world_leader(world, other) != leader) {
+        other++;
+    }
+    uint64_t checked = drift_of(n->drifts, other)->status.checked;
+    pass_ms(world, FOUND_MS);
+    ck_assert(!d->judged);
+    ck_assert_uint_eq(world_leader(world, other), leader);
+    ck_assert_uint_gt(drift_of(n->drifts, other)->status.checked, checked);
+    teardown();
+}
+END_TEST
+
 Suite *drift_suite(void)
 {
     Suite *suite = suite_create("drift");
@@ -219,6 +251,10 @@ Suite *drift_suite(void)
     tcase_add_test(t, a_watcher_at_a_node_in_doubt_hears_of_the_next_change_all_the_same);
     tcase_add_test(t, it_serves_again_when_its_state_is_made_anew);
     tcase_add_test(t, a_repair_that_cannot_be_finished_leaves_the_fetching_to_other_shards);
+    suite_add_tcase(suite, t);
+    t = tcase_create("several shards");
+    tcase_set_timeout(t, 120);
+    tcase_add_test(t, a_verdict_that_is_refused_is_given_up_and_other_shards_are_checked);
     suite_add_tcase(suite, t);
     return suite;
 }
