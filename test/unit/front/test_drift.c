@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #define SHARD     1u
+#define MANY      6u /* shards, so that each node leads two */
 #define CHECK_MS  500u
 #define FOUND_MS  3000u
 #define REPAIR_MS 130000u /* attempts that failed are repeated after pauses of up to a minute */
@@ -211,23 +212,43 @@ START_TEST(a_repair_that_cannot_be_finished_leaves_the_fetching_to_other_shards)
 }
 END_TEST
 
-/* The leader is made one whose map is older than that of the leader who asked for the check. */
-START_TEST(a_verdict_that_is_refused_is_given_up_and_other_shards_are_checked)
+/* From the next check on and for so long the leader is one whose map is older than that of who asked. */
+static const struct drift *refuse_verdict(struct node *leader, uint64_t ms)
 {
-    begin(6);
-    uint32_t leader = world_leader(world, SHARD);
-    struct node *n = world->hosts[leader].node;
-    const struct drift *d = drift_of(n->drifts, SHARD);
+    const struct drift *d = drift_of(leader->drifts, SHARD);
     for (uint64_t before = d->index; d->index == before;) {
         world_step(world, world->now_ms + 1);
     }
-    replica_set_level(node_replica(n, SHARD), MAP_LEVEL_LEAST);
-    uint64_t end_ms = world->now_ms + DRIFT_LATE_MS;
+    replica_set_level(node_replica(leader, SHARD), MAP_LEVEL_LEAST);
+    uint64_t end_ms = world->now_ms + ms;
     for (unsigned steps = 0; world_step(world, end_ms); steps++) {
-        ck_assert_uint_lt(steps, 10 * DRIFT_LATE_MS); /* it is not proposed without a pause */
+        ck_assert_uint_lt(steps, 10 * ms); /* it is not proposed without a pause */
     }
+    ck_assert(!d->judged);
+    return d;
+}
+
+START_TEST(a_verdict_that_was_refused_is_proposed_again)
+{
+    struct node *n = world->hosts[world_leader(world, SHARD)].node;
+    const struct drift *d = refuse_verdict(n, DRIFT_REPEAT_MS / 2);
+    uint64_t index = d->index;
+    replica_set_level(node_replica(n, SHARD), MAP_LEVEL_COMMANDS_2);
+    for (uint64_t end = world->now_ms + DRIFT_REPEAT_MS; !d->judged && world->now_ms < end;) {
+        world_step(world, world->now_ms + 1);
+    }
+    ck_assert_uint_eq(d->status.checked, index);
+}
+END_TEST
+
+START_TEST(a_verdict_that_is_refused_is_given_up_and_other_shards_are_checked)
+{
+    begin(MANY);
+    uint32_t leader = world_leader(world, SHARD);
+    struct node *n = world->hosts[leader].node;
+    const struct drift *d = refuse_verdict(n, DRIFT_LATE_MS);
     uint32_t other = SHARD + 1;
-    while (other < 6 && world_leader(world, other) != leader) {
+    while (other < MANY && world_leader(world, other) != leader) {
         other++;
     }
     uint64_t checked = drift_of(n->drifts, other)->status.checked;
@@ -251,6 +272,7 @@ Suite *drift_suite(void)
     tcase_add_test(t, a_watcher_at_a_node_in_doubt_hears_of_the_next_change_all_the_same);
     tcase_add_test(t, it_serves_again_when_its_state_is_made_anew);
     tcase_add_test(t, a_repair_that_cannot_be_finished_leaves_the_fetching_to_other_shards);
+    tcase_add_test(t, a_verdict_that_was_refused_is_proposed_again);
     suite_add_tcase(suite, t);
     t = tcase_create("several shards");
     tcase_set_timeout(t, 120);
