@@ -1,5 +1,4 @@
-/* test_request_log.c - lines about single requests. Each test runs in a process of its own, so stderr may be
- * replaced. */
+/* test_request_log.c - lines about single requests. */
 #include "base/log.h"
 #include "lib/caught.h"
 #include "unit/front/ask.h"
@@ -13,6 +12,12 @@ static void catch_lines(void)
 {
     caught_begin();
     log_set_level(LOG_INFO);
+}
+
+static void teardown(void)
+{
+    log_set_level(LOG_ERROR);
+    caught_end();
 }
 
 /* The nth line of that event from its event= on, without what time it took; NULL: there is none. */
@@ -222,6 +227,7 @@ Suite *request_log_suite(void)
     Suite *s = suite_create("request_log");
     TCase *t = tcase_create("request_log");
     tcase_set_timeout(t, 60);
+    tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, each_request_has_a_line_with_its_key_escaped_and_no_value);
     tcase_add_test(t, a_key_of_any_length_leaves_the_line_whole);
     tcase_add_test(t, without_being_asked_for_nothing_is_said);
