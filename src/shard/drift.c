@@ -288,7 +288,7 @@ static bool drift_leads(const struct drift *d, const struct replica *r)
     return s->ready && !s->transferring && d->doubt == 0;
 }
 
-/* A verdict that failed is proposed again with the next report, and a last time at the end of the patience. */
+/* A verdict that failed is proposed again with the next report, and a last time when the check is late. */
 static void drift_on_written(struct replica_write *op, dkv_err err)
 {
     struct drift *d = CONTAINER(op, struct drift, write);

@@ -6,8 +6,7 @@
 void caught_begin(void);
 void caught_end(void);
 
-/* All that is in the file, which must be under 1 MiB. The caller may change it; valid until the next call of this
- * function. */
+/* All that is in the file, under 1 MiB. The caller may change it; it stays until it is asked for again. */
 char *caught_text(void);
 
 #endif
