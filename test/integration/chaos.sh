@@ -40,17 +40,17 @@ all_are_down() { # SEED
 }
 
 say "a second signal ends it at once, and its nodes with it"
-"$BIN/dkvctl" chaos run --seconds 600 --seed 10 --out "$DIR/out" >"$DIR/early" 2>&1 &
+"$BIN/dkvctl" chaos run --seconds 600 --seed 10 --out "$DIR/out" >"$DIR/twice" 2>&1 &
 run=$!
 OTHERS+=("$run")
-wait_until 60 "a fault" grep -q ' n[1-3] ' "$DIR/early"
+wait_until 60 "a fault" grep -q ' n[1-3] ' "$DIR/twice"
 kill -STOP "$run" # so that it gets both together
 kill -INT "$run"
 kill -TERM "$run"
 kill -CONT "$run"
 code=0
 wait "$run" || code=$?
-[[ $code == 130 || $code == 143 ]] || fail "exit code $code: $(<"$DIR/early")"
+[[ $code == 130 || $code == 143 ]] || fail "exit code $code: $(<"$DIR/twice")"
 wait_until 10 "its nodes to end" all_are_down 10
 
 say "so does the first one while its cluster starts"

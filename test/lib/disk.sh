@@ -74,6 +74,7 @@ disk_cut_power() {
 }
 
 disk_inject() { # NAME CALLS FAULT
+    : >"$DIR/strace.$1" # here: in the background it may come too late, and the last one's word be taken for this one's
     strace -f -p "${PIDS[$1]}" -o /dev/null -e trace="$2" -e inject="$2:$3" 2>"$DIR/strace.$1" &
     DISK_TRACERS+=("$!")
     OTHERS+=("$!")
