@@ -3,6 +3,7 @@
 
 #include <check.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 static int former = -1; /* standard error as it was */
@@ -30,5 +31,6 @@ char *caught_text(void)
     ssize_t n = pread(STDERR_FILENO, text, sizeof text, 0);
     ck_assert(n >= 0 && (size_t)n < sizeof text);
     text[n] = '\0';
+    ck_assert_uint_eq(strlen(text), (size_t)n); /* a zero byte would hide itself and all behind it */
     return text;
 }
