@@ -53,6 +53,9 @@ struct disk_ops {
     dkv_err (*size)(struct disk_file *file, uint64_t *bytes);
     /* Read up to len bytes at offset; *got is short only at the end of the file. Blocks. */
     dkv_err (*read)(struct disk_file *file, uint64_t offset, void *into, size_t len, size_t *got);
+    /* Let go of cached copies of what is durable, so that the next read shows what the disk has. A file
+     * system may ignore it. Blocks. */
+    void (*uncache)(struct disk_file *file);
     /* At most one write per file is pending at a time. It fails if the file was removed. */
     void (*write)(struct disk_file *file, struct disk_write *req);
     /* The name must not exist yet. */

@@ -200,6 +200,11 @@ static dkv_err disk_read(struct disk_file *file, uint64_t offset, void *into, si
     return DKV_OK;
 }
 
+static void disk_uncache(struct disk_file *file)
+{
+    (void)posix_fadvise(disk_file_of(file)->fd, 0, 0, POSIX_FADV_DONTNEED); /* advice: nothing to be done */
+}
+
 /* All of data, or the errno. In the pool. */
 static int disk_pwrite_all(int fd, struct slice data, uint64_t offset)
 {
@@ -467,6 +472,7 @@ static const struct disk_ops disk_ops = {
     .open = disk_open,
     .size = disk_size,
     .read = disk_read,
+    .uncache = disk_uncache,
     .write = disk_write,
     .make = disk_make,
     .remove = disk_remove,

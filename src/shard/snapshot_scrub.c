@@ -2,8 +2,8 @@
  *
  * Nobody else reads it before the next start, or before a follower needs it. If it was removed or has rotted
  * by then it is too late, though the state that it stands for was in memory all the time. So whoever asks for
- * a snapshot gets a good one: a job reads the file, one group after the other, and one that is not what was
- * written becomes suspect, and is written once more (snapshot_take.c).
+ * a snapshot gets a good one: a job reads the file from the disk, for a cache would hide rot, one group after
+ * the other. One that is not what was written becomes suspect, and is written once more (snapshot_take.c).
  *
  * What can go wrong: the file is replaced meanwhile: the result is of no interest; no memory: nothing is
  * known about it. */
@@ -21,6 +21,7 @@ static void scrub_work(struct job *job)
 {
     struct scrub *c = CONTAINER(CONTAINER(job, struct snapshot_job, job), struct scrub, job);
     struct hash64 *hash = hash64_new();
+    snapfile_uncache(c->job.owner->disk, &c->id);
     c->err = hash == NULL ? DKV_NO_MEMORY : snapfile_read(c->job.owner->disk, &c->id, scrub_on_bytes, hash);
     if (c->err == DKV_OK && hash64_end(hash) != c->hash) {
         c->err = DKV_CORRUPT;

@@ -148,12 +148,26 @@ static dkv_err snapfile_read_pieces(struct disk_file *file, uint8_t *piece, snap
     return err;
 }
 
-dkv_err snapfile_read(struct disk *disk, const struct snapfile_id *id, snapfile_visit visit, void *ctx)
+static dkv_err snapfile_open(struct disk *disk, const struct snapfile_id *id, struct disk_file **out)
 {
     char name[SNAPFILE_NAME_BYTES];
     snapfile_name(id, name);
+    return disk->ops->open(disk, name, out);
+}
+
+void snapfile_uncache(struct disk *disk, const struct snapfile_id *id)
+{
     struct disk_file *file = NULL;
-    dkv_err err = disk->ops->open(disk, name, &file);
+    if (snapfile_open(disk, id, &file) == DKV_OK) {
+        file->ops->uncache(file);
+        file->ops->close(file);
+    }
+}
+
+dkv_err snapfile_read(struct disk *disk, const struct snapfile_id *id, snapfile_visit visit, void *ctx)
+{
+    struct disk_file *file = NULL;
+    dkv_err err = snapfile_open(disk, id, &file);
     if (err != DKV_OK) {
         return err;
     }

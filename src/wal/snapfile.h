@@ -58,6 +58,10 @@ typedef dkv_err (*snapfile_visit)(void *ctx, struct slice bytes);
 dkv_err snapfile_read(struct disk *disk, const struct snapfile_id *id, snapfile_visit visit,
                       void *ctx) MUST_CHECK;
 
+/* The next read of a published file is to come from the disk, not from a cache. If the file cannot be opened,
+ * that read will say so. */
+void snapfile_uncache(struct disk *disk, const struct snapfile_id *id);
+
 /* The published ones, unordered, in an array that the caller frees with mem_free() (NULL when n is 0); what
  * lies there under temporary names is removed if it can be, files of other names are left alone. For
  * start-up: no file may be being written. */

@@ -59,6 +59,7 @@ integration_tests = \
 	test/integration/resp.sh \
 	test/integration/resp-multi.sh \
 	test/integration/rolling-restart.sh \
+	test/integration/rotten-disk.sh \
 	test/integration/sigterm.sh \
 	test/integration/slow-disks.sh \
 	test/integration/slow-follower.sh \

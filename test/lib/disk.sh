@@ -6,6 +6,7 @@
 #   disk_free NAME         and take that back
 #   disk_cut_power         what was not synced is gone, at all nodes at once, and so are their processes; then the disks are
 #                          there again
+#   disk_rot NAME FILE     the first block of a file that was synced becomes zeroes on the disk; not in the kernel's cache
 #   disk_inject NAME CALLS FAULT
 #                          from now on system calls of a node that runs do what FAULT says: error=EIO, as in strace(1)
 #   disk_slow NAME MS      each sync takes so much longer
@@ -71,6 +72,16 @@ disk_cut_power() {
     umount "${dirs[@]}"
     MOUNTS=()
     disk_mount
+}
+
+# FIBMAP says which block of the image that is, FIGETBSZ how large they are.
+disk_rot() { # NAME FILE
+    local block bytes
+    disk_is_own "$1"
+    read -r block bytes < <(perl -le 'open(F, "<", shift) or die "$!"; my @said = (pack("L", 0)) x 2;
+        ioctl(F, 1, $said[0]) && ioctl(F, 2, $said[1]) or die "$!"; print join(" ", map { unpack("L") } @said)' "$2")
+    ((block > 0)) || fail "$2 has no place on the disk"
+    dd if=/dev/zero of="$DIR/$1.image" bs="$bytes" seek="$block" count=1 conv=notrunc status=none
 }
 
 disk_inject() { # NAME CALLS FAULT

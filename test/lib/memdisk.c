@@ -441,11 +441,18 @@ static void memdisk_make(struct disk *disk, struct disk_make *req)
     op->bytes = req->bytes;
 }
 
+/* What is durable has one copy here. */
+static void memdisk_uncache(struct disk_file *file)
+{
+    (void)file;
+}
+
 static const struct disk_ops memdisk_ops = {
     .list = memdisk_list,
     .open = memdisk_open,
     .size = memdisk_size,
     .read = memdisk_read,
+    .uncache = memdisk_uncache,
     .write = memdisk_write,
     .make = memdisk_make,
     .remove = memdisk_remove,
