@@ -288,7 +288,8 @@ static bool drift_leads(const struct drift *d, const struct replica *r)
     return s->ready && !s->transferring && d->doubt == 0;
 }
 
-/* A verdict that failed is proposed again with the next report, and a last time when the check is late. */
+/* A verdict that failed is proposed again with the next report. The last try is the one that is under way
+ * when the check becomes late, else one that begins then. */
 static void drift_on_written(struct replica_write *op, dkv_err err)
 {
     struct drift *d = CONTAINER(op, struct drift, write);

@@ -61,8 +61,8 @@ dkv_err snapshots_read(struct snapshots *s, struct snapshot_read *op, uint64_t n
 /* Take one of that group as soon as possible, if it has applied anything since its last. */
 void snapshots_ask(struct snapshots *s, uint32_t group);
 
-/* An operator's request: the same, and if it has not, its file is read back, and written once more if it is
- * missing or damaged. */
+/* As node_snapshot_now() and node_snapshot_all(): the same, and if it has not, its file is read back, and
+ * written once more if it is missing or damaged. */
 void snapshots_demand(struct snapshots *s, uint32_t group);
 void snapshots_demand_all(struct snapshots *s);
 
