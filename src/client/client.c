@@ -630,7 +630,7 @@ static uint64_t client_send(struct client_core *core, uint64_t now_ms)
 {
     uint64_t ready_ms = UINT64_MAX;
     struct link *next;
-    for (struct link *item = core->waiting.next; item != &core->waiting && pool_is_up(core); item = next) {
+    for (struct link *item = core->waiting.next; item != &core->waiting && pool_any_up(core); item = next) {
         next = item->next;
         struct client_call *call = client_of_queue(item);
         struct client_conn *conn = NULL;

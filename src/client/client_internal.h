@@ -173,8 +173,10 @@ struct client_conn *pool_at(struct client_core *core, size_t endpoint);
 struct client_conn *pool_home(struct client_core *core);
 bool pool_is_home(const struct client_core *core, const struct client_conn *conn);
 
-/* Whether any connection is up, whether any is being left, and whether one to that endpoint is overdue. */
-bool pool_is_up(const struct client_core *core);
+/* One of those that are up. NULL: none is. */
+struct client_conn *pool_any_up(struct client_core *core);
+
+/* Whether any connection is being left, and whether one to that endpoint is overdue. */
 bool pool_is_leaving(const struct client_core *core);
 bool pool_is_overdue(const struct client_core *core, size_t endpoint);
 

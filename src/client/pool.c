@@ -6,7 +6,8 @@
  *
  * What can go wrong: there is no connection there yet, or none can be had: home takes the call meanwhile; the
  * call comes to nothing there: it is repeated at home; the map or a leader is out of date: whoever is asked
- * passes the call on, and its answer tells who leads now, and if there is a newer map. */
+ * passes the call on, and its answer tells who leads now, and if there is a newer map; home is left for one
+ * shard's trouble, and the next one is frozen: until that has greeted, new calls go where they can. */
 #include "client/client_internal.h"
 
 #include <stdio.h>
@@ -74,14 +75,14 @@ struct client_conn *pool_dial(struct client_core *core, size_t endpoint, uint64_
     return conn;
 }
 
-bool pool_is_up(const struct client_core *core)
+struct client_conn *pool_any_up(struct client_core *core)
 {
     for (unsigned i = 0; i < core->conn_count; i++) {
         if (core->conns[i].state == CONN_UP) {
-            return true;
+            return &core->conns[i];
         }
     }
-    return false;
+    return NULL;
 }
 
 bool pool_is_leaving(const struct client_core *core)
@@ -140,9 +141,16 @@ static struct client_conn *pool_direct(struct client_core *core, const struct cl
 
 struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms)
 {
-    struct client_conn *conn = core->direct && call->attempts == 0 ? pool_direct(core, call, now_ms) : NULL;
-    conn = conn == NULL ? pool_home(core) : conn;
-    return conn != NULL && conn->state == CONN_UP ? conn : NULL;
+    bool is_free = core->direct && call->attempts == 0;
+    struct client_conn *leader = is_free ? pool_direct(core, call, now_ms) : NULL;
+    struct client_conn *home = pool_home(core);
+    if (leader != NULL) {
+        return leader;
+    }
+    if (home == NULL || !home->has_greeted) {
+        return is_free ? pool_any_up(core) : NULL;
+    }
+    return home->state == CONN_UP ? home : NULL;
 }
 
 /* ---- endpoints ---------------------------------------------------------------------------------------- */

@@ -213,9 +213,10 @@ static uint32_t town_ask(struct town *t, const struct request *req, dkv_err err)
 /* A key of a shard. */
 static struct slice town_key(const struct town *t, uint32_t shard)
 {
-    static char key[16];
+    static char keys[TOWN_SHARDS + 1][16];
+    char *key = keys[shard];
     for (unsigned i = 0; i < 1000; i++) {
-        snprintf(key, sizeof key, "key-%u", i);
+        snprintf(key, sizeof keys[0], "key-%u", i);
         if (ring_find(t->ring, slice_str(key)) == shard) {
             return slice_str(key);
         }
@@ -323,6 +324,33 @@ START_TEST(a_leader_that_cannot_be_reached_is_asked_by_way_of_home)
     t.rig.now_ms += CLIENT_SHUN_MS;
     town_put(&t, 2);
     ck_assert_uint_eq(town_put(&t, 2), 2);
+    town_fini(&t);
+}
+END_TEST
+
+START_TEST(a_node_that_refused_one_call_takes_others_while_the_next_home_is_silent)
+{
+    struct town t;
+    town_init(&t, TOWN_NODES, 3);
+    t.hangs[2] = true;
+    t.leader[5] = 0;
+    struct probe refused = {
+        .call = {.request = {.op = OP_PUT, .key = town_key(&t, 5)}, .cb = probe_on_reply}};
+    client_core_call(&t.rig.core, &refused.call, t.rig.now_ms);
+    town_talk(&t);
+    ck_assert_uint_eq(t.rig.core.home, 1);
+
+    uint64_t begun_ms = t.rig.now_ms;
+    ck_assert_uint_eq(town_put(&t, 1), 1);
+    ck_assert_uint_eq(t.rig.now_ms, begun_ms);
+
+    t.hangs[2] = false; /* the refused one has waited for it, and from now on all go there */
+    t.leader[5] = 2;
+    t.rig.now_ms += CLIENT_BACKOFF_MAX_MS;
+    town_talk(&t);
+    ck_assert(refused.done && refused.err == DKV_OK);
+    ck_assert_uint_eq(refused.call.attempts, 2);
+    ck_assert_uint_eq(town_put(&t, 1), 2);
     town_fini(&t);
 }
 END_TEST
@@ -476,6 +504,7 @@ Suite *direct_suite(void)
     tcase_add_test(t, an_answer_tells_of_a_new_leader);
     tcase_add_test(t, what_comes_to_nothing_at_the_leader_is_repeated_at_home);
     tcase_add_test(t, a_leader_that_cannot_be_reached_is_asked_by_way_of_home);
+    tcase_add_test(t, a_node_that_refused_one_call_takes_others_while_the_next_home_is_silent);
     tcase_add_test(t, when_home_breaks_a_connection_that_stands_is_home);
     tcase_add_test(t, a_newer_map_is_asked_for_but_not_all_the_time);
     tcase_add_test(t, reads_that_any_replica_may_answer_stay_at_home_if_it_has_one);
