@@ -6,8 +6,8 @@
  *   3. for each shard the log to go on from is chosen (recover/plan.h)
  *   4. the plan is printed; with --apply and --yes it is carried out (recover_apply.h)
  *
- * Nothing is written in these directories. One that cannot be used ends the command: leave it out, and the
- * plan says what is missing without it. */
+ * Nothing is written in these directories. One that cannot be used at all ends the command: leave it out,
+ * and the plan says what is missing without it. */
 #include "base/limits.h"
 #include "base/mem.h"
 #include "dkvctl/ctl.h"
@@ -124,6 +124,9 @@ static const char *recover_directory_state(const struct recover *r, size_t direc
     if (!plan_is_current(&r->plan, directory)) {
         return "given-up";
     }
+    if (r->found[directory].damage.len > 0) {
+        return "damaged";
+    }
     return r->found[directory].life == 0 ? "never-voted" : "current";
 }
 
@@ -176,6 +179,9 @@ static struct json *recover_json_directories(const struct recover *r)
         json_set(one, "epoch", json_new_number(r->found[i].map->epoch));
         json_set(one, "life", json_new_number(r->found[i].life));
         json_set(one, "state", json_new_text(recover_directory_state(r, i)));
+        json_set(one, "damage",
+                 r->found[i].damage.len > 0 ? json_new_bytes(buf_slice(&r->found[i].damage))
+                                            : json_new_null());
         json_add(all, one);
     }
     return all;
@@ -355,7 +361,13 @@ static void recover_warn_of_doubts(const struct recover *r)
 static void recover_warn_of_journals(const struct recover *r)
 {
     for (size_t i = 0; i < r->plan.n; i++) {
-        if (r->found[i].overtaken) {
+        if (r->found[i].damage.len > 0) {
+            out_note(
+                r->ctl,
+                "the journal of %s is damaged (%.*s): what is before that is used, and its snapshots, but it "
+                "does not count as here, and it will not start",
+                recover_name(r, i), (int)r->found[i].damage.len, (const char *)r->found[i].damage.data);
+        } else if (r->found[i].overtaken) {
             out_note(r->ctl,
                      "%s has a snapshot that is newer than its journal, which may be an older copy: its logs "
                      "are used, but it does not count as here, and it may not start",
@@ -393,7 +405,7 @@ static int recover_conclude(const struct recover *r)
     if (unknown > 0) {
         out_error("recover: %" PRIu32 " of %" PRIu32
                   " shards may lose acknowledged writes: those that only missing "
-                  "replicas, or lost journals, have",
+                  "replicas, or lost parts of journals, have",
                   unknown, shards);
     }
     if (gone > 0) {

@@ -196,7 +196,12 @@ static dkv_err found_read_journal(struct found *f, struct disk *journal, struct 
         .commit = found_on_commit,
         .note = found_on_note,
     };
-    return journal_read(journal, &replay, why);
+    dkv_err err = journal_read(journal, &replay, &f->damage);
+    if (found_is_damage(err)) {
+        return DKV_OK;
+    }
+    buf_put(why, buf_slice(&f->damage));
+    return err;
 }
 
 /* ---- snapshots ---------------------------------------------------------------------------------------- */
@@ -278,25 +283,39 @@ static dkv_err found_unread(uint32_t group, dkv_err err, struct buf *why)
     return err;
 }
 
+/* The entries do not follow the snapshot that is marked. If that is good it counts alone; else they wait for
+ * a newer file (found_overtake()). */
+static void found_detach(struct found *f, uint32_t group)
+{
+    struct found_log *log = &f->logs[group];
+    if (f->damage.len == 0) {
+        buf_printf(&f->damage, "the log of shard %" PRIu32 " does not follow its snapshot", group);
+    }
+    if (log->mark.index == 0) {
+        log->usable = DKV_NOT_FOUND;
+    } else if (log->usable == DKV_OK) {
+        found_cut(log, 0);
+    }
+}
+
 /* Entries follow their snapshot, whose file is looked at. */
 static dkv_err found_settle(struct found *f, uint32_t group, struct disk *files, struct buf *why)
 {
     struct found_log *log = &f->logs[group];
     struct members of_snapshot = {0};
     uint64_t mark = log->mark.index;
-    if (log->first != 0 && (log->first > mark + 1 || log->last < mark)) {
-        buf_printf(why, "the journal's log of shard %" PRIu32 " does not follow its snapshot", group);
-        return DKV_CORRUPT;
-    }
-    log->term = log->first != 0 ? found_last_run(log).term : log->mark.term;
-    log->last = log->first != 0 ? log->last : mark;
-    log->snapshot = mark;
-    log->commit = mark > log->commit ? mark : log->commit;
     if (mark != 0) {
         struct snapshot_head wanted = {
             .cluster = f->cluster, .group = group, .index = mark, .term = log->mark.term};
         log->usable = found_read_snapshot(files, &wanted, &of_snapshot);
     }
+    if (log->first != 0 && (log->first > mark + 1 || log->last < mark)) {
+        found_detach(f, group);
+    }
+    log->term = log->first != 0 ? found_last_run(log).term : log->mark.term;
+    log->last = log->first != 0 ? log->last : mark;
+    log->snapshot = mark;
+    log->commit = mark > log->commit ? mark : log->commit;
     found_settle_members(log, &of_snapshot);
     return found_unread(group, log->usable, why);
 }
@@ -311,6 +330,16 @@ static uint64_t found_term_at(const struct found_log *log, uint64_t index)
         term = run.first <= index ? run.term : term;
     }
     return term;
+}
+
+/* Do the entries go on from that snapshot? If they begin just behind it, the journal has let go of those
+ * before them for its sake, unless their term shows them to be of a log that it replaced. */
+static bool found_goes_on(const struct found_log *log, const struct snapfile_id *id)
+{
+    if (log->first == id->index + 1) {
+        return found_term_at(log, log->first) >= id->term;
+    }
+    return found_term_at(log, id->index) == id->term;
 }
 
 /* Does that file have what the log has not, or stand in for the marked one? */
@@ -335,7 +364,7 @@ static dkv_err found_overtake(struct found *f, const struct snapfile_id *id, str
     if (err != DKV_OK) {
         return found_unread(id->group, err, why);
     }
-    if (found_term_at(log, id->index) != id->term) {
+    if (!found_goes_on(log, id)) {
         found_cut(log, 0);
         log->last = id->index;
         log->term = id->term;
@@ -371,24 +400,6 @@ static dkv_err found_read_unmarked(struct found *f, struct disk *files, struct b
 
 /* ---- the directory ------------------------------------------------------------------------------------ */
 
-/* The oldest segment in a list of names, of those it has; false: none. */
-static bool found_oldest(const struct buf *names, char name[SEGMENT_NAME_BYTES])
-{
-    uint64_t oldest = UINT64_MAX;
-    for (size_t at = 0; at < names->len;) {
-        const char *each = (const char *)names->data + at;
-        uint64_t generation = 0;
-        if (segment_parse_name(each, &generation) && generation < oldest) {
-            oldest = generation;
-        }
-        at += strlen(each) + 1;
-    }
-    if (oldest != UINT64_MAX) {
-        segment_name(oldest, name);
-    }
-    return oldest != UINT64_MAX;
-}
-
 static dkv_err found_read_header(struct disk *journal, const char *name, struct segment_header *out)
 {
     struct disk_file *file = NULL;
@@ -406,41 +417,63 @@ static dkv_err found_read_header(struct disk *journal, const char *name, struct 
     return err;
 }
 
-/* Whose journal it is: the reader of journals reads anybody's, and holds its segments against each other. */
+/* The header of the oldest segment that has a sound one. DKV_NOT_FOUND: there is no segment; DKV_CORRUPT:
+ * none has. */
+static dkv_err found_read_headers(struct disk *journal, const struct buf *names, struct segment_header *out)
+{
+    dkv_err result = DKV_NOT_FOUND;
+    uint64_t oldest = UINT64_MAX;
+    for (size_t at = 0; at < names->len; at += strlen((const char *)names->data + at) + 1) {
+        const char *name = (const char *)names->data + at;
+        struct segment_header header;
+        uint64_t generation = 0;
+        if (!segment_parse_name(name, &generation) || generation >= oldest) {
+            continue;
+        }
+        dkv_err err = found_read_header(journal, name, &header);
+        if (err == DKV_OK) {
+            *out = header;
+            oldest = generation;
+        } else if (err != DKV_CORRUPT) {
+            return err;
+        }
+        result = result == DKV_OK ? result : err;
+    }
+    return result;
+}
+
+/* Whose journal it is: the reader of journals reads anybody's, and holds its segments against each other. In
+ * a cluster of one node there is no doubt. */
 static dkv_err found_read_owner(struct found *f, struct disk *journal, struct buf *why)
 {
     struct buf names = {0};
-    char name[SEGMENT_NAME_BYTES];
-    struct segment_header header = {0};
+    struct segment_header header = {.owner = {.cluster = f->map->cluster, .node = 1}};
     dkv_err err = journal->ops->list(journal, &names);
-    if (err == DKV_OK && !buf_ok(&names)) {
-        err = DKV_NO_MEMORY;
-    }
     if (err == DKV_OK) {
-        err = found_oldest(&names, name) ? found_read_header(journal, name, &header) : DKV_NOT_FOUND;
+        err = buf_ok(&names) ? found_read_headers(journal, &names, &header) : DKV_NO_MEMORY;
     }
     buf_fini(&names);
-    if (err == DKV_NOT_FOUND) {
-        buf_printf(why, "its journal is empty");
-    } else if (err != DKV_OK) {
-        buf_printf(why, "the head of its journal cannot be read: %s", err_text(err));
+    if (err != DKV_OK && !(found_is_damage(err) && f->map->node_count == 1)) {
+        buf_put_text(why, err == DKV_NOT_FOUND ? "its journal is empty"
+                                               : "no segment of its journal tells which node this is");
+        return err;
     }
     f->cluster = header.owner.cluster;
     f->node = header.owner.node;
     memcpy(f->incarnation, header.owner.incarnation, INCARNATION_BYTES);
-    return err;
+    if (f->map->cluster != f->cluster || map_node(f->map, f->node) == NULL) {
+        buf_put_text(why, "its journal and its file map are of different clusters");
+        return DKV_CORRUPT;
+    }
+    return DKV_OK;
 }
 
 static dkv_err found_read_map(struct found *f, struct disk *files, struct buf *why)
 {
     dkv_err err = maps_peek(files, &f->map);
     if (err != DKV_OK) {
-        buf_printf(why, "its file map cannot be used: %s", err_text(err));
+        buf_put_text(why, "its file map cannot be used");
         return err;
-    }
-    if (f->map->cluster != f->cluster || map_node(f->map, f->node) == NULL) {
-        buf_printf(why, "its journal and its file map are of different clusters");
-        return DKV_CORRUPT;
     }
     f->logs = mem_zalloc(f->map->shard_count, sizeof *f->logs);
     f->peers = mem_zalloc(f->map->node_count, sizeof *f->peers);
@@ -450,9 +483,9 @@ static dkv_err found_read_map(struct found *f, struct disk *files, struct buf *w
 dkv_err found_read(const struct found_source *from, struct found *out, struct buf *why)
 {
     *out = (struct found){0};
-    dkv_err err = found_read_owner(out, from->journal, why);
+    dkv_err err = found_read_map(out, from->files, why);
     if (err == DKV_OK) {
-        err = found_read_map(out, from->files, why);
+        err = found_read_owner(out, from->journal, why);
     }
     if (err == DKV_OK) {
         err = found_read_journal(out, from->journal, why);
@@ -460,7 +493,10 @@ dkv_err found_read(const struct found_source *from, struct found *out, struct bu
     for (uint32_t i = 0; err == DKV_OK && i < out->map->shard_count; i++) {
         err = found_settle(out, i, from->files, why);
     }
-    return err == DKV_OK ? found_read_unmarked(out, from->files, why) : err;
+    if (err == DKV_OK) {
+        err = buf_ok(&out->damage) ? found_read_unmarked(out, from->files, why) : DKV_NO_MEMORY;
+    }
+    return err;
 }
 
 void found_fini(struct found *f)
@@ -468,6 +504,7 @@ void found_fini(struct found *f)
     for (uint32_t i = 0; f->logs != NULL && i < f->map->shard_count; i++) {
         found_clear(&f->logs[i]);
     }
+    buf_fini(&f->damage);
     mem_free(f->logs);
     mem_free(f->peers);
     map_free(f->map);

@@ -1,5 +1,9 @@
 /* found.h - what one data directory has: whose it is, its map, and how far each group's log goes.
  *
+ * A damaged journal is read up to the damage, as by point-in-time recovery: that is what the journal once
+ * was, like an older copy. Behind a hole nothing is trusted, for what is missing may have voided entries.
+ * Snapshots stand in for what they cover, also if their marks are not reached.
+ *
  * For directories that no dkvd uses. Nothing is written, made or removed. Blocks. */
 #ifndef DKV_RECOVER_FOUND_H
 #define DKV_RECOVER_FOUND_H
@@ -44,6 +48,7 @@ struct found {
     uint32_t life; /* in which the node votes with this directory; 0: it never began to */
     uint8_t incarnation[INCARNATION_BYTES];
     bool overtaken;           /* a snapshot's file is newer than the journal, which may be an older copy */
+    struct buf damage;        /* owned; what is wrong with the journal, in one line; empty: nothing */
     struct found_peer *peers; /* owned; one for each node of the map, by id - 1 */
     struct map *map;          /* owned */
     struct found_log *logs;   /* owned; one for each group of the map, by id */
@@ -54,11 +59,18 @@ struct found_source {
     struct disk *files;   /* borrowed: the folder snapshots, with the file map */
 };
 
-/* A snapshot's file that cannot be used is no error: usable says it. DKV_NOT_FOUND: no map or no journal, the
- * directory never belonged to a member; DKV_CORRUPT: the journal or the map is damaged, or they contradict
- * each other; DKV_UNSUPPORTED: of a newer version; DKV_IO; DKV_NO_MEMORY. why says it in one line. Finish it
- * in any case. */
+/* A damaged journal is no error, nor is a snapshot's file that cannot be used: damage and usable say it.
+ * DKV_NOT_FOUND: no map, or no journal to tell which of its nodes this is; DKV_CORRUPT: the map is damaged or
+ * of another cluster, or no segment's header tells the node; DKV_UNSUPPORTED: of a newer version; DKV_LOCKED:
+ * the segments have several owners; DKV_IO; DKV_NO_MEMORY. why says it in one line. Finish it in any case. */
 dkv_err found_read(const struct found_source *from, struct found *out, struct buf *why) MUST_CHECK;
+
+/* Does journal_read() end so when it has handed out all that can be had? */
+static inline bool found_is_damage(dkv_err err)
+{
+    return err == DKV_CORRUPT || err == DKV_NOT_FOUND;
+}
+
 void found_fini(struct found *f); /* all zero is fine */
 
 #endif

@@ -67,12 +67,13 @@ static bool plan_is_further(const struct found_log *a, const struct found_log *b
 }
 
 /* An empty log does not count: what it had may have been lost, and that is why the node does not vote. Nor
- * does any of a journal that a snapshot has overtaken: what a later one had may be lost. */
+ * does any of a journal that is damaged, or that a snapshot has overtaken: what came later may be lost. */
 static bool plan_votes(const struct plan *p, uint32_t shard, size_t directory, const struct members *members)
 {
     enum plan_use use = plan_judge(p, shard, directory);
     const struct member *m = members_find(members, plan_replica(p, shard, directory));
-    return use == PLAN_SPARE && !p->at[directory].overtaken && m != NULL && m->role == MEMBER_VOTER;
+    bool is_whole = !p->at[directory].overtaken && p->at[directory].damage.len == 0;
+    return use == PLAN_SPARE && is_whole && m != NULL && m->role == MEMBER_VOTER;
 }
 
 static void plan_choose(const struct plan *p, struct plan_shard *s)

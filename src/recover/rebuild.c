@@ -93,7 +93,12 @@ static dkv_err rebuild_read(struct rebuild_logs *logs, struct disk *journal, str
     struct saved_groups groups = {
         .ctx = logs, .find = rebuild_saved, .other = DKV_OK, .trailing_bytes = SNAPSHOT_TRAILING_BYTES};
     struct journal_replay replay = saved_replay(&groups);
-    return journal_read(journal, &replay, why);
+    dkv_err err = journal_read(journal, &replay, why);
+    if (found_is_damage(err) && logs->plan->at[logs->directory].damage.len > 0) {
+        buf_reset(why); /* the plan has told it, and ends each log before it */
+        return DKV_OK;
+    }
+    return err;
 }
 
 /* ---- the state of one shard --------------------------------------------------------------------------- */
@@ -138,12 +143,9 @@ static dkv_err rebuild_state(const struct rebuild *r, uint32_t shard, const stru
                              struct image *out)
 {
     const struct found_log *log = rebuild_log(r->plan, shard);
-    dkv_err err = saved_check(s);
-    if (err == DKV_OK) {
-        err = rebuild_begin(r, shard, &log->mark, out);
-    }
+    dkv_err err = rebuild_begin(r, shard, &log->mark, out);
     for (size_t i = 0; err == DKV_OK && i < s->n; i++) {
-        if (s->first + i > log->mark.index && s->first + i <= log->last) {
+        if (s->first + i == state_index(out->state) + 1 && s->first + i <= log->last) {
             err = rebuild_apply(out->state, s->first + i, &s->entries[i]);
         }
     }

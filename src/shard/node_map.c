@@ -119,9 +119,7 @@ static void node_on_map_failure(void *ctx, dkv_err err)
 {
     struct node *n = ctx;
     struct buf why = {0};
-    buf_printf(&why,
-               "the cluster map could not be written (%s); what was acknowledged is safe on the other "
-               "replicas",
+    buf_printf(&why, "the cluster map could not be written (%s); nothing was acknowledged that depends on it",
                err_text(err));
     node_fatal(n, FATAL_STORAGE, &why);
 }

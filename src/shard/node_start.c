@@ -35,16 +35,21 @@ static void node_free_saved(struct node *n)
     n->saved = NULL;
 }
 
+/* What is to be done about a journal that is damaged. */
+static dkv_err node_refuse_journal(const struct node *n, struct buf *why)
+{
+    buf_printf(why, "; bring the node back with: dkvctl member replace %s" NODE_OR_RECOVER,
+               map_node(n->config.map, n->config.self)->name);
+    return DKV_CORRUPT;
+}
+
 /* What was replayed hangs together, and the files that its marks name are there. */
 static dkv_err node_check_saved(struct node *n, struct buf *why)
 {
     for (uint32_t i = 0; i < n->config.map->shard_count; i++) {
         if (saved_check(&n->saved[i]) != DKV_OK) {
-            buf_printf(why,
-                       "the journal's log of shard %u does not follow its snapshot; bring the node back "
-                       "with: dkvctl member replace %s",
-                       i, map_node(n->config.map, n->config.self)->name);
-            return DKV_CORRUPT;
+            buf_printf(why, "the journal's log of shard %u does not follow its snapshot", i);
+            return node_refuse_journal(n, why);
         }
     }
     return snapshots_load(n->snapshots, why);
@@ -81,8 +86,7 @@ static void node_on_disk_failure(void *ctx, dkv_err err)
 {
     struct node *n = ctx;
     struct buf why = {0};
-    buf_printf(&why,
-               "a write to the journal failed (%s); what was acknowledged is safe on the other replicas",
+    buf_printf(&why, "a write to the journal failed (%s); nothing was acknowledged that depends on it",
                err_text(err));
     node_fatal(n, FATAL_STORAGE, &why);
 }
@@ -305,7 +309,8 @@ static dkv_err node_open_journal(struct node *n, struct buf *why)
                                   .note = node_replay_note};
     struct journal_replay replay = saved_replay(&groups);
     memcpy(config.incarnation, n->config.incarnation, sizeof config.incarnation);
-    return journal_open(&config, &replay, &n->journal, why);
+    dkv_err err = journal_open(&config, &replay, &n->journal, why);
+    return err == DKV_CORRUPT ? node_refuse_journal(n, why) : err;
 }
 
 /* What only tests say. */

@@ -41,7 +41,7 @@ static dkv_err snapshots_refuse(const struct snapshots *s, const struct snapfile
     buf_printf(
         why,
         "snapshots/%s is %s, and the journal's log begins behind it;%s bring the node back with: dkvctl "
-        "member replace %s",
+        "member replace %s" NODE_OR_RECOVER,
         name, err == DKV_NOT_FOUND ? "missing" : "damaged",
         err == DKV_NOT_FOUND ? " if it is not on a file system that has yet to be mounted," : "",
         map_node(s->node->config.map, s->node->config.self)->name);
@@ -80,7 +80,7 @@ static dkv_err snapshots_check_unmarked(const struct snapshots *s, struct buf *w
             buf_printf(why,
                        "snapshots/%s has what the journal lacks: the journal is an older copy, or is "
                        "missing; put back the one that belongs to it. If that is lost, move the directory "
-                       "away, and bring the node back with: dkvctl member replace %s",
+                       "away, and bring the node back with: dkvctl member replace %s" NODE_OR_RECOVER,
                        name, map_node(s->node->config.map, s->node->config.self)->name);
             err = DKV_CORRUPT;
         }

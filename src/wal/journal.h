@@ -89,9 +89,9 @@ struct journal_replay {
 };
 
 /* Read the directory and replay it. A torn tail is cut with a warning; a bad batch that a later one vouches
- * for (synced_through) is DKV_CORRUPT: why names file, offset and the way out. DKV_LOCKED: the segments
- * belong to another cluster, node or incarnation. DKV_UNSUPPORTED: written by a newer version. DKV_CONFIG:
- * segment_bytes. Memory: one segment at a time. */
+ * for (synced_through) is DKV_CORRUPT: why names file and offset, and all before it was replayed. DKV_LOCKED:
+ * the segments belong to another cluster, node or incarnation. DKV_UNSUPPORTED: written by a newer version.
+ * DKV_CONFIG: segment_bytes. Memory: one segment at a time. */
 dkv_err journal_open(const struct journal_config *config, const struct journal_replay *replay,
                      struct journal **out, struct buf *why) MUST_CHECK;
 

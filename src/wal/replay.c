@@ -41,13 +41,10 @@ static dkv_err replay_fails(struct replay *r, dkv_err err)
     return err;
 }
 
-/* Something that was durable is gone: say where, what, and the way out. */
+/* Something that was durable is gone: say where and what. */
 static dkv_err replay_corrupt(struct replay *r, uint64_t offset, const char *what)
 {
-    buf_printf(r->why,
-               "%s: offset %" PRIu64
-               ": %s; \"dkvctl member replace NODE\" brings this node back from its peers",
-               r->name, offset, what);
+    buf_printf(r->why, "%s: offset %" PRIu64 ": %s", r->name, offset, what);
     return DKV_CORRUPT;
 }
 
@@ -73,7 +70,7 @@ static int replay_order(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* The segments, sorted, without a gap. */
+/* The segments, sorted. */
 static dkv_err replay_collect(struct replay *r, const struct buf *names)
 {
     size_t most = 0;
@@ -93,11 +90,6 @@ static dkv_err replay_collect(struct replay *r, const struct buf *names)
         }
     }
     qsort(r->generations, r->count, sizeof *r->generations, replay_order);
-    for (size_t i = 1; i < r->count; i++) {
-        if (r->generations[i] != r->generations[i - 1] + 1) {
-            return replay_missing(r, r->generations[i - 1] + 1);
-        }
-    }
     return DKV_OK;
 }
 
@@ -440,6 +432,9 @@ static dkv_err replay_go_over(struct replay *r, const struct segment_header *h)
 /* Read the segment at position i. */
 static dkv_err replay_segment(struct replay *r, size_t i)
 {
+    if (i > 0 && r->generations[i] != r->generations[i - 1] + 1) {
+        return replay_missing(r, r->generations[i - 1] + 1);
+    }
     dkv_err err = replay_load(r, r->generations[i]);
     if (err != DKV_OK) {
         return err;

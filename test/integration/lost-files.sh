@@ -68,3 +68,29 @@ read -r -a flags < <(grep -- --initial-cluster <<<"$OUT")
 node_start n1 --data-dir "$DIR/n1.recovered" "${flags[@]}"
 cluster_wait_ready
 expect_out Augsburg ctl get city
+
+say "of a journal that is damaged it saves what was written before that place; without one, the snapshots"
+expect_out OK ctl put city Bremen
+expect_out OK ctl put city Zwickau
+expect_out OK ctl put later yes
+node_stop n1
+mv "$DIR/n1.recovered" "$DIR/damaged"
+cp -r "$DIR/damaged" "$DIR/bare"
+rm "$DIR"/bare/journal/*
+perl -0777 -pi -e 's/Zwickau/Zwickaw/' "$DIR"/damaged/journal/*.seg
+node_start n1 --data-dir "$DIR/damaged" "${flags[@]}"
+node_wait n1 20
+[[ $EXIT_CODE == 4 && $(tail -n 1 "$DIR/n1.log") == *'dkvctl recover'* ]] || fail "it says: $(tail -n 2 "$DIR/n1.log")"
+
+saves() { # DIRECTORY CITY
+    expect 9 ctl recover --plan "$1"
+    expect 0 ctl recover --apply --yes "$1"
+    read -r -a flags < <(grep -- --initial-cluster <<<"$OUT")
+    node_start n1 --data-dir "$1.recovered" "${flags[@]}"
+    cluster_wait_ready
+    expect_out "$2" ctl get city
+    expect 3 ctl get later
+    node_stop n1
+}
+saves "$DIR/damaged" Bremen
+saves "$DIR/bare" Augsburg

@@ -20,6 +20,7 @@ fill() {
     cluster_start
     "$BIN/hammer" -e "$ENDPOINTS" --for 1s --value-bytes 2K >"$DIR/hammer.out" 2>&1 || fail "$(<"$DIR/hammer.out")"
     expect 0 ctl snapshot
+    wait_until 20 "a shard's snapshot at n1" grep -q 'event=snapshot_taken shard=[1-9]' "$DIR/n1.log"
     for ((s = 1; s <= SHARDS; s++)); do
         expect_out OK ctl put "${KEY_OF[$s]}" "of shard $s"
     done

@@ -16,6 +16,7 @@ shards_with() { per_shard "$1" <"$DIR/plan" | awk -v v="$2" '$1 > 0 && $2 == v {
 "$BIN/hammer" -e "$ENDPOINTS" --for 2s --value-bytes 2K >"$DIR/hammer.out" 2>&1 ||
     fail "hammer: $(<"$DIR/hammer.out")"
 expect 0 ctl snapshot
+wait_until 20 "a shard's snapshot at n1" grep -q 'event=snapshot_taken shard=[1-9]' "$DIR/n1.log"
 for ((s = 1; s <= SHARDS; s++)); do
     expect_out OK ctl put "${KEY_OF[$s]}" "of shard $s"
     read -ra at < <(replicas_of "${KEY_OF[$s]}")
@@ -75,9 +76,14 @@ expect 9 recover "$DIR/n1"
 grep -q 'no-snapshot' <<<"$OUT" || fail "lost snapshots are not told: $OUT"
 cp -a "$DIR/n2" "$DIR/damaged"
 "$BIN/flips" one "$DIR/damaged/journal" 7 >/dev/null
+expect 0 recover "$DIR"/n[2-5]
+expect 9 recover "$DIR"/n[3-5] "$DIR/damaged" # it is no voter to count on
+[[ $OUT == *" damaged "*"$DIR/damaged"* && $ERR == *'journal of n2 is damaged'*'.seg: offset '* ]] ||
+    fail "printed '$OUT', said '$ERR'"
+echo rubbish >"$DIR/damaged/snapshots/map"
 expect 10 recover "$DIR/n3" "$DIR/damaged"
-[[ $OUT == '' && $ERR == *"$DIR/damaged: "*'.seg: offset '* ]] || fail "printed '$OUT', said '$ERR'"
-say "the same directory twice, none, a lost snapshot, a damaged journal: each is told"
+[[ $OUT == '' && $ERR == *"$DIR/damaged: its file map"* ]] || fail "printed '$OUT', said '$ERR'"
+say "the same directory twice, none, a lost snapshot, a damaged journal or map: each is told"
 
 # Where all shards have a majority nothing is lost, and the nodes serve as they are: unless they lack their snapshots.
 expect 0 recover "$DIR"/n[1-5]

@@ -10,6 +10,7 @@
 #include "topo/map.h"
 #include "topo/ring.h"
 #include "unit/recover/suites.h"
+#include "wal/segment.h"
 #include "wal/snapfile.h"
 
 #define NODE 2u
@@ -339,18 +340,62 @@ START_TEST(a_newer_snapshot_within_the_log_stands_in_for_one_that_is_gone)
 }
 END_TEST
 
-START_TEST(a_log_that_does_not_follow_its_snapshot_is_refused)
+START_TEST(of_a_log_that_does_not_follow_its_snapshot_that_is_left)
 {
     put_snapshot(1, 5, 2, &one);
     mark(1, 5, 2, true);
     put(1, 7, 1, 2);
-    ck_assert_int_eq(read_it(), DKV_CORRUPT);
+    put(2, 7, 1, 2);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert_ptr_nonnull(strstr(buf_text(&found.damage), "shard 1 does not follow"));
+    expect_log(1, 2, 5, 5);
+    ck_assert_int_eq(found.logs[2].usable, DKV_NOT_FOUND);
 }
 END_TEST
 
-START_TEST(a_group_that_the_map_does_not_know_is_refused)
+START_TEST(entries_just_behind_a_file_without_a_mark_go_on_from_it_unless_they_are_older)
 {
+    uint64_t term = 1 + (uint64_t)_i;
+    put_snapshot(1, 5, 2, &one);
+    put(1, 6, 3, term);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert_int_eq(found.logs[1].usable, DKV_OK);
+    expect_log(1, term < 2 ? 2 : term, term < 2 ? 5 : 8, 5);
+}
+END_TEST
+
+START_TEST(a_group_that_the_map_does_not_know_is_damage)
+{
+    put(1, 1, 2, 1);
     put(3, 1, 1, 1);
+    put(1, 3, 2, 1);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert_ptr_nonnull(strstr(buf_text(&found.damage), "contradict"));
+    expect_log(1, 1, 2, 0);
+}
+END_TEST
+
+START_TEST(any_sound_header_tells_the_node_and_without_one_it_is_refused)
+{
+    char name[SEGMENT_NAME_BYTES];
+    put_snapshot(1, 5, 2, &one);
+    for (uint64_t index = 1; index < 16000; index += 16) { /* over several segments */
+        put(2, index, 16, index);
+        journal_turn(journal, 1, 0);
+        while (memdisk_step(journal_disk)) {
+        }
+    }
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert_uint_eq(found.damage.len, 0);
+    uint64_t generation = 1;
+    for (segment_name(generation, name); memdisk_get(journal_disk, name).len > 0;) {
+        ck_assert_int_eq(read_it(), DKV_OK);
+        ck_assert_uint_eq(found.node, NODE);
+        expect_log(1, 2, 5, 5);
+        memdisk_flip(journal_disk, name, 100);
+        segment_name(++generation, name);
+    }
+    ck_assert_uint_gt(generation, 2);
     ck_assert_int_eq(read_it(), DKV_CORRUPT);
 }
 END_TEST
@@ -366,6 +411,7 @@ START_TEST(a_directory_without_a_map_or_a_journal_is_no_members)
     ck_assert_int_eq(read_it(), DKV_OK);
     memdisk_flip(files, "map", 200);
     ck_assert_int_eq(read_it(), DKV_CORRUPT);
+    memdisk_flip(files, "map", 200);
     memdisk_free(journal_disk);
     journal_disk = memdisk_new();
     ck_assert_int_eq(read_it(), DKV_NOT_FOUND);
@@ -450,8 +496,11 @@ Suite *found_suite(void)
     tcase_add_test(c, a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read);
     tcase_add_test(c, a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_whole);
     tcase_add_loop_test(c, a_newer_snapshot_within_the_log_stands_in_for_one_that_is_gone, 0, 2);
-    tcase_add_test(c, a_log_that_does_not_follow_its_snapshot_is_refused);
-    tcase_add_test(c, a_group_that_the_map_does_not_know_is_refused);
+    tcase_add_test(c, of_a_log_that_does_not_follow_its_snapshot_that_is_left);
+    tcase_add_loop_test(c, entries_just_behind_a_file_without_a_mark_go_on_from_it_unless_they_are_older, 0,
+                        3);
+    tcase_add_test(c, a_group_that_the_map_does_not_know_is_damage);
+    tcase_add_test(c, any_sound_header_tells_the_node_and_without_one_it_is_refused);
     tcase_add_test(c, a_directory_without_a_map_or_a_journal_is_no_members);
     tcase_add_test(c, a_journal_beside_the_map_of_another_cluster_is_refused);
     tcase_add_test(c, a_disk_that_fails_is_told);

@@ -10,6 +10,7 @@
 #include "topo/map.h"
 #include "topo/ring.h"
 #include "unit/recover/suites.h"
+#include "wal/segment.h"
 
 #include <stdio.h>
 
@@ -54,7 +55,7 @@ static struct journal *open_journal(struct memdisk *disk, const struct map *map,
     struct journal_config config = {.disk = memdisk_disk(disk),
                                     .cluster = map->cluster,
                                     .node = node,
-                                    .segment_bytes = 1 << 16,
+                                    .segment_bytes = SEGMENT_BYTES_LEAST,
                                     .on_failure = on_done};
     ck_assert_int_eq(journal_open(&config, &nothing, &journal, &why), DKV_OK);
     return journal;
@@ -68,13 +69,18 @@ static void end_journal(struct journal *journal, struct memdisk *disk)
     }
 }
 
+static uint64_t term_at(uint64_t index)
+{
+    return index < LAST ? 2 : 3;
+}
+
 /* Entry index of the log: a command, but for every fifth. */
 static void put_entry(struct journal *journal, uint64_t index)
 {
     char key[16];
     struct buf data = {0};
     struct state_result result;
-    struct entry entry = {.term = index < LAST ? 2 : 3, .type = ENTRY_BARRIER};
+    struct entry entry = {.term = term_at(index), .type = ENTRY_BARRIER};
     bool gone = index % 11 == 0;
     int len = snprintf(key, sizeof key, "key%d", (int)(index % 7));
     struct command c = {.version = 1,
@@ -123,7 +129,7 @@ static void put_snapshot(struct journal *journal)
     struct buf block = {0};
     struct snapfile f;
     struct members one = {.at = {{1, MEMBER_VOTER}}, .n = 1};
-    struct snapfile_id id = {.group = SHARD, .index = state_index(twin), .term = 2};
+    struct snapfile_id id = {.group = SHARD, .index = state_index(twin), .term = term_at(state_index(twin))};
     struct journal_mark mark = {.index = id.index, .term = id.term};
     struct state_view *view = state_view_open(twin);
     members_encode(&one, &conf);
@@ -150,11 +156,25 @@ static void put_snapshot(struct journal *journal)
     buf_fini(&conf);
 }
 
+static void make_plan(void)
+{
+    struct plan_clash clash;
+    plan_fini(&plan);
+    found_fini(&found);
+    ck_assert_int_eq(found_read(&source, &found, &why), DKV_OK);
+    ck_assert_int_eq(plan_make(&found, 1, &plan, &clash), DKV_OK);
+    rebuild = (struct rebuild){.plan = &plan,
+                               .sources = &source,
+                               .map = new_map,
+                               .ring = ring,
+                               .incarnations = incarnations,
+                               .files = targets};
+}
+
 /* A directory of node 1 whose log has LAST entries if full, else none; then the plan of it alone. A snapshot
  * stands for the first of them; 0: none. */
 static void make_old_with(bool full, uint64_t snapshot)
 {
-    struct plan_clash clash;
     struct journal *journal = open_journal(old_journal, old_map, 1);
     (void)journal_put_note(journal, 0, slice_str("1"));
     for (uint64_t i = 1; full && i <= LAST; i++) {
@@ -165,14 +185,7 @@ static void make_old_with(bool full, uint64_t snapshot)
     }
     end_journal(journal, old_journal);
     ck_assert_int_eq(maps_write_first(source.files, old_map), DKV_OK);
-    ck_assert_int_eq(found_read(&source, &found, &why), DKV_OK);
-    ck_assert_int_eq(plan_make(&found, 1, &plan, &clash), DKV_OK);
-    rebuild = (struct rebuild){.plan = &plan,
-                               .sources = &source,
-                               .map = new_map,
-                               .ring = ring,
-                               .incarnations = incarnations,
-                               .files = targets};
+    make_plan();
 }
 
 static void make_old(bool full)
@@ -299,10 +312,141 @@ START_TEST(a_disk_that_fails_at_any_call_is_told)
 }
 END_TEST
 
+/* ---- a damaged journal -------------------------------------------------------------------------------- */
+
+#define LONG_LAST     600u
+#define LONG_SNAPSHOT 480u /* the second; the first stood for half of that */
+
+static uint64_t hashes[LONG_LAST + 1]; /* of the state after each entry */
+
+static void settle(struct journal *journal)
+{
+    journal_turn(journal, 1, 0);
+    while (memdisk_step(old_journal)) {
+    }
+}
+
+/* As a node leaves it: a batch for each entry, the first snapshot and the oldest segments gone, the next
+ * ones kept for reuse. */
+static void make_long(void)
+{
+    char name[SNAPFILE_NAME_BYTES];
+    struct journal *journal = open_journal(old_journal, old_map, 1);
+    journal_start(journal, on_done);
+    (void)journal_put_note(journal, 0, slice_str("1"));
+    for (uint64_t i = 1; i <= LONG_LAST; i++) {
+        put_entry(journal, i);
+        hashes[i] = state_hash(twin);
+        settle(journal);
+        if (i == LONG_SNAPSHOT / 2 || i == LONG_SNAPSHOT) {
+            put_snapshot(journal);
+            settle(journal);
+            journal_release(journal, SHARD, i);
+        }
+    }
+    journal_close(journal, on_done, NULL);
+    while (memdisk_step(old_journal)) {
+    }
+    snapfile_name(&(struct snapfile_id){.group = SHARD, .index = LONG_SNAPSHOT / 2, .term = 3}, name);
+    memdisk_drop(old_files, name);
+    ck_assert_int_eq(maps_write_first(source.files, old_map), DKV_OK);
+}
+
+/* The new cluster has the state that the old one had after some entry: returns which. */
+static uint64_t salvage(void)
+{
+    struct snapshot_loaded loaded;
+    make_plan();
+    uint64_t last = found.logs[SHARD].last;
+    ck_assert(last >= LONG_SNAPSHOT && last <= LONG_LAST);
+    ck_assert(last == LONG_LAST || (found.damage.len > 0 && plan.shards[SHARD].here == 0));
+    ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_OK);
+    struct snapshot_source from = {.disk = targets[seat() - 1],
+                                   .ring = ring,
+                                   .cluster = new_map->cluster,
+                                   .id = {.group = SHARD, .index = last + REBUILD_GAP, .term = 3}};
+    ck_assert_int_eq(snapshot_load(&from, &loaded), DKV_OK);
+    ck_assert_uint_eq(state_hash(loaded.image.state), hashes[last]);
+    image_free(&loaded.image);
+    return last;
+}
+
+static bool has_segment(uint64_t generation, char name[SEGMENT_NAME_BYTES])
+{
+    segment_name(generation, name);
+    return memdisk_get(old_journal, name).len > 0;
+}
+
+static uint64_t oldest_segment(void)
+{
+    char name[SEGMENT_NAME_BYTES];
+    uint64_t generation = 1;
+    while (!has_segment(generation, name)) {
+        generation++;
+    }
+    return generation;
+}
+
+START_TEST(wherever_a_bit_flips_all_entries_before_it_are_saved)
+{
+    char name[SEGMENT_NAME_BYTES];
+    uint64_t reached = LONG_SNAPSHOT;
+    make_long();
+    ck_assert_uint_gt(oldest_segment(), 1);
+    for (uint64_t generation = oldest_segment(); has_segment(generation, name); generation++) {
+        for (uint64_t bit = 0; bit < 8 * (uint64_t)SEGMENT_BYTES_LEAST; bit += 331) { /* less than a batch */
+            memdisk_flip(old_journal, name, bit);
+            uint64_t last = salvage();
+            memdisk_flip(old_journal, name, bit);
+            if (found.damage.len > 0) {
+                ck_assert(last == reached || last == reached + 1);
+                reached = last;
+            }
+        }
+    }
+    ck_assert_uint_ge(reached, LONG_LAST - 1);
+}
+END_TEST
+
+START_TEST(the_entries_before_a_missing_segment_are_saved_and_none_behind_it)
+{
+    char name[SEGMENT_NAME_BYTES];
+    uint64_t reached = LONG_SNAPSHOT;
+    make_long();
+    for (uint64_t generation = oldest_segment() + 1; has_segment(generation, name); generation++) {
+        struct buf away = {0};
+        buf_put(&away, memdisk_get(old_journal, name));
+        memdisk_drop(old_journal, name);
+        uint64_t last = salvage();
+        ck_assert(last < LONG_LAST && (last > reached || reached == LONG_SNAPSHOT));
+        reached = last;
+        memdisk_put(old_journal, name, buf_slice(&away));
+        buf_fini(&away);
+    }
+    ck_assert_uint_gt(reached, LONG_SNAPSHOT);
+}
+END_TEST
+
+START_TEST(damage_in_a_segment_that_is_no_longer_needed_costs_nothing_once_it_is_taken_away)
+{
+    char name[SEGMENT_NAME_BYTES];
+    make_long();
+    ck_assert(has_segment(oldest_segment() + 1, name));
+    memdisk_flip(old_journal, name, 9000);
+    ck_assert_uint_eq(salvage(), LONG_SNAPSHOT);
+    memdisk_drop(old_journal, name);
+    ck_assert(has_segment(oldest_segment(), name));
+    memdisk_drop(old_journal, name);
+    ck_assert_uint_eq(salvage(), LONG_LAST);
+    ck_assert_uint_eq(found.damage.len, 0);
+}
+END_TEST
+
 Suite *rebuild_suite(void)
 {
     Suite *s = suite_create("rebuild");
     TCase *c = tcase_create("rebuild");
+    tcase_set_timeout(c, 60);
     tcase_add_checked_fixture(c, setup, teardown);
     tcase_add_loop_test(c, the_state_of_the_whole_log_is_the_new_clusters_snapshot, 0,
                         sizeof snapshots / sizeof snapshots[0]);
@@ -310,6 +454,9 @@ Suite *rebuild_suite(void)
     tcase_add_test(c, a_shard_without_a_log_begins_far_behind_what_it_had);
     tcase_add_test(c, the_nodes_that_go_on_are_named_and_so_are_their_replicas);
     tcase_add_test(c, a_disk_that_fails_at_any_call_is_told);
+    tcase_add_test(c, wherever_a_bit_flips_all_entries_before_it_are_saved);
+    tcase_add_test(c, the_entries_before_a_missing_segment_are_saved_and_none_behind_it);
+    tcase_add_test(c, damage_in_a_segment_that_is_no_longer_needed_costs_nothing_once_it_is_taken_away);
     suite_add_tcase(s, c);
     return s;
 }

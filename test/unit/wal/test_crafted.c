@@ -69,7 +69,6 @@ static void check_refused(dkv_err err, const char *why)
 {
     ck_assert_int_eq(err, DKV_CORRUPT);
     ck_assert_msg(strstr((const char *)rig.why.data, why) != NULL, "%s", (const char *)rig.why.data);
-    ck_assert_ptr_nonnull(strstr((const char *)rig.why.data, "dkvctl member replace"));
 }
 
 START_TEST(a_segment_filled_to_where_its_seal_must_fit_is_read)

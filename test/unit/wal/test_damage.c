@@ -66,7 +66,7 @@ static bool flip_is_refused(uint64_t segment, uint64_t bit)
         journal_abandon(rig.journal);
     } else {
         ck_assert_int_eq(err, DKV_CORRUPT);
-        ck_assert_ptr_nonnull(strstr((const char *)rig.why.data, "dkvctl member replace"));
+        ck_assert(slice_has_prefix(buf_slice(&rig.put), buf_slice(&rig.seen)));
         ck_assert_ptr_nonnull(strstr((const char *)rig.why.data, ".seg: offset "));
     }
     memdisk_free(rig.disk);
