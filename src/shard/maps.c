@@ -154,7 +154,9 @@ static void maps_explain(const struct maps *m, dkv_err err, struct buf *why)
                    m->config.name);
         break;
     case DKV_CORRUPT:
-        buf_printf(why, "the file %s is damaged; bring the node back with: dkvctl member replace %s",
+        buf_printf(why,
+                   "the file %s is damaged; bring the node back with: dkvctl member replace %s; if it is the "
+                   "only node, remove that file",
                    MAPS_FILE, m->config.name);
         break;
     case DKV_LOCKED:

@@ -41,6 +41,17 @@ node_start n1
 cluster_wait_ready
 expect_out Augsburg ctl get city
 
+say "a damaged map is no loss, and it says so"
+node_stop n1
+echo rubbish >"$DIR/n1/snapshots/map"
+node_start n1
+node_wait n1 20
+[[ $EXIT_CODE == 4 && $(tail -n 1 "$DIR/n1.log") == *'remove that file'* ]] || fail "it says: $(tail -n 2 "$DIR/n1.log")"
+rm "$DIR/n1/snapshots/map"
+node_start n1
+cluster_wait_ready
+expect_out Augsburg ctl get city
+
 say "snapshots that are removed under the running node are written again on request, though nothing is new"
 has_taken() { (($(grep -c event=snapshot_taken "$DIR/n1.log") == $1)); }
 expect 0 ctl snapshot
