@@ -397,8 +397,7 @@ static int recover_conclude(const struct recover *r)
     uint32_t gone = plan_count(&r->plan, PLAN_ALL);
     uint32_t unknown = plan_count(&r->plan, PLAN_UNKNOWN);
     if (r->plan.shards[META_GROUP].loss != PLAN_NONE) {
-        out_note(r->ctl,
-                 "shard 0, the cluster map: its voters here are no majority; the newest map here counts");
+        out_note(r->ctl, "shard 0, the cluster map: its log may lack entries; the newest map here counts");
     }
     recover_warn_of_doubts(r);
     recover_warn_of_journals(r);

@@ -333,7 +333,8 @@ static uint64_t found_term_at(const struct found_log *log, uint64_t index)
 }
 
 /* Do the entries go on from that snapshot? If they begin just behind it, the journal has let go of those
- * before them for its sake, unless their term shows them to be of a log that it replaced. */
+ * before them for its sake. Or they are of a log that it replaced: an older term shows that, a newer one
+ * cannot be told, and they are kept like all that may never have been committed. */
 static bool found_goes_on(const struct found_log *log, const struct snapfile_id *id)
 {
     if (log->first == id->index + 1) {

@@ -57,13 +57,25 @@ bool plan_use(const struct plan *p, uint32_t shard, size_t directory, enum plan_
     return plan_replica(p, shard, directory) != 0 || (log != NULL && log->last != 0);
 }
 
-/* Is a further than b? Of two alike the one whose state is not in doubt. */
-static bool plan_is_further(const struct found_log *a, const struct found_log *b)
+static bool plan_is_damaged(const struct plan *p, size_t directory)
 {
+    return p->at[directory].damage.len > 0;
+}
+
+/* Is the log of the first directory further than that of the second? Of two alike the one whose state is not
+ * in doubt, else the one whose journal is whole. */
+static bool plan_is_further(const struct plan *p, uint32_t shard, size_t first, size_t second)
+{
+    const struct found_log *a = plan_log(p, shard, first);
+    const struct found_log *b = plan_log(p, shard, second);
     if (a->term != b->term) {
         return a->term > b->term;
     }
-    return a->last != b->last ? a->last > b->last : b->in_doubt && !a->in_doubt;
+    if (a->last != b->last) {
+        return a->last > b->last;
+    }
+    return a->in_doubt != b->in_doubt ? b->in_doubt
+                                      : plan_is_damaged(p, second) && !plan_is_damaged(p, first);
 }
 
 /* An empty log does not count: what it had may have been lost, and that is why the node does not vote. Nor
@@ -72,7 +84,7 @@ static bool plan_votes(const struct plan *p, uint32_t shard, size_t directory, c
 {
     enum plan_use use = plan_judge(p, shard, directory);
     const struct member *m = members_find(members, plan_replica(p, shard, directory));
-    bool is_whole = !p->at[directory].overtaken && p->at[directory].damage.len == 0;
+    bool is_whole = !p->at[directory].overtaken && !plan_is_damaged(p, directory);
     return use == PLAN_SPARE && is_whole && m != NULL && m->role == MEMBER_VOTER;
 }
 
@@ -82,8 +94,7 @@ static void plan_choose(const struct plan *p, struct plan_shard *s)
     for (size_t i = 0; i < p->n; i++) {
         const struct found_log *log = plan_log(p, s->id, i);
         enum plan_use use = plan_judge(p, s->id, i);
-        if (use == PLAN_SPARE &&
-            (s->from == PLAN_NOWHERE || plan_is_further(log, plan_log(p, s->id, s->from)))) {
+        if (use == PLAN_SPARE && (s->from == PLAN_NOWHERE || plan_is_further(p, s->id, i, s->from))) {
             s->from = i;
         }
         if (log != NULL && use != PLAN_GIVEN_UP && log->commit > s->commit) {
@@ -92,6 +103,7 @@ static void plan_choose(const struct plan *p, struct plan_shard *s)
     }
 }
 
+/* A damaged journal may have lost the notes that show it to be of another history than the voters here. */
 static void plan_weigh(const struct plan *p, struct plan_shard *s)
 {
     if (s->from == PLAN_NOWHERE) {
@@ -104,14 +116,16 @@ static void plan_weigh(const struct plan *p, struct plan_shard *s)
     for (size_t i = 0; i < p->n; i++) {
         s->here += plan_votes(p, s->id, i, &chosen->members);
     }
-    bool elected = s->here > s->voters / 2 && s->commit <= chosen->last;
+    bool elected = s->here > s->voters / 2 && s->commit <= chosen->last && !plan_is_damaged(p, s->from);
     s->loss = elected ? PLAN_NONE : PLAN_UNKNOWN;
 }
 
-static bool plan_is_stranger(const struct found *to, const struct found *f)
+/* One that has lost the note of its life has to be the directory of the present one. */
+static bool plan_is_stranger(const struct plan *p, const struct found *to, const struct found *f)
 {
+    uint32_t life = f->life == 0 && f->damage.len > 0 ? plan_life(p->map, f->node) : f->life;
     const struct found_peer *known = f->node <= to->map->node_count ? &to->peers[f->node - 1] : NULL;
-    return known != NULL && f->life != 0 && known->life == f->life &&
+    return known != NULL && life != 0 && known->life == life &&
            memcmp(known->incarnation, f->incarnation, sizeof f->incarnation) != 0;
 }
 
@@ -125,7 +139,7 @@ static bool plan_match(const struct plan *p, struct plan_clash *clash)
         return false;
     }
     clash->kind = PLAN_STRANGER;
-    return !plan_is_stranger(first, second);
+    return !plan_is_stranger(p, first, second);
 }
 
 static dkv_err plan_match_all(const struct plan *p, struct plan_clash *clash)

@@ -52,20 +52,28 @@ static const struct found_log *rebuild_log(const struct plan *p, uint32_t shard)
     return p->shards[shard].loss == PLAN_ALL ? NULL : &p->at[p->shards[shard].from].logs[shard];
 }
 
-/* Of the snapshot that the shard begins with. How far one without a log was, the others tell best: so all
- * leave the gap if one does, for the next recovery. */
+/* The highest index that any directory tells of any shard, also of logs that cannot be used. */
+static uint64_t rebuild_highest(const struct plan *p)
+{
+    uint64_t highest = 0;
+    for (size_t i = 0; i < p->n; i++) {
+        for (uint32_t shard = META_GROUP + 1; shard < p->at[i].map->shard_count; shard++) {
+            const struct found_log *log = &p->at[i].logs[shard];
+            uint64_t index = log->last > log->commit ? log->last : log->commit;
+            highest = index > highest ? index : highest;
+        }
+    }
+    return highest;
+}
+
+/* Of the snapshot that the shard begins with. How far one without a log was, the others may have to tell: so
+ * all leave the gap if one does, for the next recovery. */
 static struct journal_mark rebuild_mark(const struct plan *p, uint32_t shard)
 {
     const struct found_log *log = rebuild_log(p, shard);
-    struct journal_mark mark = {.term = 1, .anew = true};
-    if (log != NULL) {
-        mark.index = log->last;
-        mark.term = log->term;
-    }
-    for (uint32_t i = META_GROUP + 1; log == NULL && i < p->map->shard_count; i++) {
-        const struct found_log *other = rebuild_log(p, i);
-        mark.index = other != NULL && other->last > mark.index ? other->last : mark.index;
-    }
+    struct journal_mark mark = {.index = log == NULL ? rebuild_highest(p) : log->last,
+                                .term = log == NULL ? 1 : log->term,
+                                .anew = true};
     mark.index += plan_count(p, PLAN_NONE) == p->map->shard_count - 1 ? 0 : REBUILD_GAP;
     return mark;
 }

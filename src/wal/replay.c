@@ -143,7 +143,7 @@ static dkv_err replay_load(struct replay *r, uint64_t generation)
     return bytes <= SEGMENT_BYTES_MOST ? DKV_OK : replay_corrupt(r, 0, "the file is too large for a segment");
 }
 
-/* An intact header of the segment at position i: is it of this journal, this place and this size? */
+/* An intact header of the segment at position i: is it of this journal and this place? */
 static dkv_err replay_check_header(struct replay *r, const struct segment_header *h, size_t i)
 {
     if (h->version != SEGMENT_VERSION) {
@@ -173,9 +173,6 @@ static dkv_err replay_check_header(struct replay *r, const struct segment_header
     }
     if (h->generation != r->generations[i]) {
         return replay_corrupt(r, 0, "the header is that of another segment");
-    }
-    if (h->bytes != r->image.len) {
-        return replay_corrupt(r, r->image.len, "the file has not the length that its header says");
     }
     if (h->bytes < SEGMENT_BYTES_LEAST) {
         return replay_corrupt(r, r->image.len, "the file is smaller than any segment");
@@ -457,9 +454,13 @@ static dkv_err replay_segment(struct replay *r, size_t i)
     }
     if (last && !begun && i > 0) {
         end->spare = h; /* the segment before goes on; its seal, if it has one, is zeroed like a tail */
-        return DKV_OK;
+    } else {
+        err = replay_go_over(r, &h);
     }
-    return replay_go_over(r, &h);
+    if (err == DKV_OK && h.bytes != r->image.len) { /* only now: what it still has may be all there is */
+        return replay_corrupt(r, r->image.len, "the file has not the length that its header says");
+    }
+    return err;
 }
 
 /* Say so if a batch was begun at that place of the file r->name, where the journal ends. If not even its

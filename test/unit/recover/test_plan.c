@@ -54,6 +54,7 @@ static void teardown(void)
     plan_fini(&plan);
     for (size_t i = 0; i < 3; i++) {
         map_free(maps[i]);
+        buf_fini(&dirs[i].damage);
     }
     memset(logs, 0, sizeof logs);
     memset(peers, 0, sizeof peers);
@@ -200,6 +201,34 @@ START_TEST(entries_known_to_be_committed_and_missing_are_a_loss_even_with_a_majo
 }
 END_TEST
 
+START_TEST(a_damaged_journal_is_chosen_only_if_it_is_further_and_then_something_may_be_lost)
+{
+    for (size_t i = 0; i < 3; i++) {
+        logs[i][SHARD] = log_of(1, 5, 5);
+    }
+    buf_put_text(&dirs[0].damage, "some");
+    ck_assert_int_eq(make(2)->loss, PLAN_UNKNOWN);
+    ck_assert_int_eq(make(3)->loss, PLAN_NONE);
+    ck_assert_uint_eq(plan.shards[SHARD].from, 1);
+    logs[0][SHARD] = log_of(2, 6, 5);
+    ck_assert_int_eq(make(3)->loss, PLAN_UNKNOWN);
+    ck_assert_uint_eq(plan.shards[SHARD].from, 0);
+}
+END_TEST
+
+START_TEST(one_that_has_lost_its_life_is_held_against_the_directory_that_others_know)
+{
+    buf_put_text(&dirs[0].damage, "some");
+    dirs[0].life = 0;
+    peers[1][0] = (struct found_peer){.life = 1, .incarnation = {1}};
+    (void)make(2);
+    plan_fini(&plan);
+    dirs[0].incarnation[0] = 9;
+    ck_assert_int_eq(plan_make(dirs, 2, &plan, &clash), DKV_CONFIG);
+    ck_assert_int_eq(clash.kind, PLAN_STRANGER);
+}
+END_TEST
+
 START_TEST(a_directory_that_its_node_gave_up_has_no_say)
 {
     logs[0][SHARD] = log_of(1, 5, 5);
@@ -291,6 +320,8 @@ Suite *plan_suite(void)
     tcase_add_test(c, who_is_no_voter_does_not_make_a_majority_but_may_be_chosen);
     tcase_add_test(c, a_log_without_its_snapshot_is_neither_chosen_nor_counted);
     tcase_add_test(c, entries_known_to_be_committed_and_missing_are_a_loss_even_with_a_majority);
+    tcase_add_test(c, a_damaged_journal_is_chosen_only_if_it_is_further_and_then_something_may_be_lost);
+    tcase_add_test(c, one_that_has_lost_its_life_is_held_against_the_directory_that_others_know);
     tcase_add_test(c, a_directory_that_its_node_gave_up_has_no_say);
     tcase_add_test(c, a_log_of_a_former_replica_has_no_say);
     tcase_add_test(c, two_lives_of_a_node_are_fine_two_that_have_a_say_are_refused);

@@ -282,6 +282,20 @@ START_TEST(a_shard_without_a_log_begins_far_behind_what_it_had)
 }
 END_TEST
 
+START_TEST(so_does_one_whose_snapshot_is_lost)
+{
+    char name[SNAPFILE_NAME_BYTES];
+    make_old_with(true, 23);
+    snapfile_name(&(struct snapfile_id){.group = SHARD, .index = 23, .term = 2}, name);
+    memdisk_drop(old_files, name);
+    make_plan();
+    ck_assert_int_eq(plan.shards[SHARD].loss, PLAN_ALL);
+    ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_OK);
+    snapfile_name(&(struct snapfile_id){.group = SHARD, .index = LAST + REBUILD_GAP, .term = 1}, name);
+    ck_assert_ptr_nonnull(memdisk_get(new_files[seat() - 1], name).data);
+}
+END_TEST
+
 START_TEST(the_nodes_that_go_on_are_named_and_so_are_their_replicas)
 {
     struct buf nodes = {0};
@@ -427,6 +441,22 @@ START_TEST(the_entries_before_a_missing_segment_are_saved_and_none_behind_it)
 }
 END_TEST
 
+START_TEST(so_are_those_in_a_segment_that_is_cut_short)
+{
+    char name[SEGMENT_NAME_BYTES];
+    uint64_t newest = 0;
+    make_long();
+    for (uint64_t generation = oldest_segment(); has_segment(generation, name); generation++) {
+        newest = generation;
+    }
+    segment_name(newest - 1, name);
+    memdisk_truncate(old_journal, name, SEGMENT_BYTES_LEAST / 2);
+    uint64_t of_half = salvage();
+    memdisk_truncate(old_journal, name, SEGMENT_HEAD_BYTES);
+    ck_assert_uint_gt(of_half, salvage());
+}
+END_TEST
+
 START_TEST(damage_in_a_segment_that_is_no_longer_needed_costs_nothing_once_it_is_taken_away)
 {
     char name[SEGMENT_NAME_BYTES];
@@ -452,10 +482,12 @@ Suite *rebuild_suite(void)
                         sizeof snapshots / sizeof snapshots[0]);
     tcase_add_test(c, the_new_directories_are_those_of_members_that_vote);
     tcase_add_test(c, a_shard_without_a_log_begins_far_behind_what_it_had);
+    tcase_add_test(c, so_does_one_whose_snapshot_is_lost);
     tcase_add_test(c, the_nodes_that_go_on_are_named_and_so_are_their_replicas);
     tcase_add_test(c, a_disk_that_fails_at_any_call_is_told);
     tcase_add_test(c, wherever_a_bit_flips_all_entries_before_it_are_saved);
     tcase_add_test(c, the_entries_before_a_missing_segment_are_saved_and_none_behind_it);
+    tcase_add_test(c, so_are_those_in_a_segment_that_is_cut_short);
     tcase_add_test(c, damage_in_a_segment_that_is_no_longer_needed_costs_nothing_once_it_is_taken_away);
     suite_add_tcase(s, c);
     return s;
