@@ -143,10 +143,10 @@ struct client_conn *pool_choose(struct client_core *core, const struct client_ca
 {
     bool is_free = core->direct && call->attempts == 0;
     struct client_conn *leader = is_free ? pool_direct(core, call, now_ms) : NULL;
-    struct client_conn *home = pool_home(core);
     if (leader != NULL) {
         return leader;
     }
+    struct client_conn *home = pool_home(core);
     if (home == NULL || !home->has_greeted) {
         return is_free ? pool_any_up(core) : NULL;
     }

@@ -124,7 +124,7 @@ static const char *recover_directory_state(const struct recover *r, size_t direc
     if (!plan_is_current(&r->plan, directory)) {
         return "given-up";
     }
-    if (r->found[directory].damage.len > 0) {
+    if (found_is_damaged(&r->found[directory])) {
         return "damaged";
     }
     return r->found[directory].life == 0 ? "never-voted" : "current";
@@ -180,8 +180,8 @@ static struct json *recover_json_directories(const struct recover *r)
         json_set(one, "life", json_new_number(r->found[i].life));
         json_set(one, "state", json_new_text(recover_directory_state(r, i)));
         json_set(one, "damage",
-                 r->found[i].damage.len > 0 ? json_new_bytes(buf_slice(&r->found[i].damage))
-                                            : json_new_null());
+                 found_is_damaged(&r->found[i]) ? json_new_bytes(buf_slice(&r->found[i].damage))
+                                                : json_new_null());
         json_add(all, one);
     }
     return all;
@@ -361,7 +361,7 @@ static void recover_warn_of_doubts(const struct recover *r)
 static void recover_warn_of_journals(const struct recover *r)
 {
     for (size_t i = 0; i < r->plan.n; i++) {
-        if (r->found[i].damage.len > 0) {
+        if (found_is_damaged(&r->found[i])) {
             out_note(
                 r->ctl,
                 "the journal of %s is damaged (%.*s): what is before that is used, and its snapshots, but it "

@@ -197,7 +197,7 @@ static dkv_err found_read_journal(struct found *f, struct disk *journal, struct 
         .note = found_on_note,
     };
     dkv_err err = journal_read(journal, &replay, &f->damage);
-    if (found_is_damage(err)) {
+    if (found_means_damage(err)) {
         return DKV_OK;
     }
     buf_put(why, buf_slice(&f->damage));
@@ -288,7 +288,7 @@ static dkv_err found_unread(uint32_t group, dkv_err err, struct buf *why)
 static void found_detach(struct found *f, uint32_t group)
 {
     struct found_log *log = &f->logs[group];
-    if (f->damage.len == 0) {
+    if (!found_is_damaged(f)) {
         buf_printf(&f->damage, "the log of shard %" PRIu32 " does not follow its snapshot", group);
     }
     if (log->mark.index == 0) {
@@ -454,7 +454,7 @@ static dkv_err found_read_owner(struct found *f, struct disk *journal, struct bu
         err = buf_ok(&names) ? found_read_headers(journal, &names, &header) : DKV_NO_MEMORY;
     }
     buf_fini(&names);
-    if (err != DKV_OK && !(found_is_damage(err) && f->map->node_count == 1)) {
+    if (err != DKV_OK && !(found_means_damage(err) && f->map->node_count == 1)) {
         buf_put_text(why, err == DKV_NOT_FOUND ? "its journal is empty"
                                                : "no segment of its journal tells which node this is");
         return err;

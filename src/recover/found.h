@@ -65,8 +65,13 @@ struct found_source {
  * the segments have several owners; DKV_IO; DKV_NO_MEMORY. why says it in one line. Finish it in any case. */
 dkv_err found_read(const struct found_source *from, struct found *out, struct buf *why) MUST_CHECK;
 
+static inline bool found_is_damaged(const struct found *f)
+{
+    return f->damage.len > 0;
+}
+
 /* Does journal_read() end so when it has handed out all that can be had? */
-static inline bool found_is_damage(dkv_err err)
+static inline bool found_means_damage(dkv_err err)
 {
     return err == DKV_CORRUPT || err == DKV_NOT_FOUND;
 }

@@ -57,11 +57,6 @@ bool plan_use(const struct plan *p, uint32_t shard, size_t directory, enum plan_
     return plan_replica(p, shard, directory) != 0 || (log != NULL && log->last != 0);
 }
 
-static bool plan_is_damaged(const struct plan *p, size_t directory)
-{
-    return p->at[directory].damage.len > 0;
-}
-
 /* Is the log of the first directory further than that of the second? Of two alike the one whose state is not
  * in doubt, else the one whose journal is whole. */
 static bool plan_is_further(const struct plan *p, uint32_t shard, size_t first, size_t second)
@@ -74,8 +69,10 @@ static bool plan_is_further(const struct plan *p, uint32_t shard, size_t first, 
     if (a->last != b->last) {
         return a->last > b->last;
     }
-    return a->in_doubt != b->in_doubt ? b->in_doubt
-                                      : plan_is_damaged(p, second) && !plan_is_damaged(p, first);
+    if (a->in_doubt != b->in_doubt) {
+        return b->in_doubt;
+    }
+    return found_is_damaged(&p->at[second]) && !found_is_damaged(&p->at[first]);
 }
 
 /* An empty log does not count: what it had may have been lost, and that is why the node does not vote. Nor
@@ -84,7 +81,7 @@ static bool plan_votes(const struct plan *p, uint32_t shard, size_t directory, c
 {
     enum plan_use use = plan_judge(p, shard, directory);
     const struct member *m = members_find(members, plan_replica(p, shard, directory));
-    bool is_whole = !p->at[directory].overtaken && !plan_is_damaged(p, directory);
+    bool is_whole = !p->at[directory].overtaken && !found_is_damaged(&p->at[directory]);
     return use == PLAN_SPARE && is_whole && m != NULL && m->role == MEMBER_VOTER;
 }
 
@@ -116,14 +113,14 @@ static void plan_weigh(const struct plan *p, struct plan_shard *s)
     for (size_t i = 0; i < p->n; i++) {
         s->here += plan_votes(p, s->id, i, &chosen->members);
     }
-    bool elected = s->here > s->voters / 2 && s->commit <= chosen->last && !plan_is_damaged(p, s->from);
+    bool elected = s->here > s->voters / 2 && s->commit <= chosen->last && !found_is_damaged(&p->at[s->from]);
     s->loss = elected ? PLAN_NONE : PLAN_UNKNOWN;
 }
 
 /* One that has lost the note of its life has to be the directory of the present one. */
 static bool plan_is_stranger(const struct plan *p, const struct found *to, const struct found *f)
 {
-    uint32_t life = f->life == 0 && f->damage.len > 0 ? plan_life(p->map, f->node) : f->life;
+    uint32_t life = f->life == 0 && found_is_damaged(f) ? plan_life(p->map, f->node) : f->life;
     const struct found_peer *known = f->node <= to->map->node_count ? &to->peers[f->node - 1] : NULL;
     return known != NULL && life != 0 && known->life == life &&
            memcmp(known->incarnation, f->incarnation, sizeof f->incarnation) != 0;

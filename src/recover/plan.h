@@ -4,7 +4,7 @@
  * entries. It has every entry that another log here has and that is committed. If those that voted in the
  * chosen log's latest configuration are here with a majority, the chosen replica could be elected by them,
  * and so it has every committed entry there is. With fewer, what only the missing ones have stored cannot be
- * known.
+ * known. A log of a damaged journal does not count for that majority; if it is chosen, the loss is unknown.
  *
  * A directory that its node gave up (the newest map here says that the node has another life) has no say: it
  * is as if it was missing. So is a log whose snapshot cannot be read. */

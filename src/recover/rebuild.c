@@ -102,7 +102,7 @@ static dkv_err rebuild_read(struct rebuild_logs *logs, struct disk *journal, str
         .ctx = logs, .find = rebuild_saved, .other = DKV_OK, .trailing_bytes = SNAPSHOT_TRAILING_BYTES};
     struct journal_replay replay = saved_replay(&groups);
     dkv_err err = journal_read(journal, &replay, why);
-    if (found_is_damage(err) && logs->plan->at[logs->directory].damage.len > 0) {
+    if (found_means_damage(err) && found_is_damaged(&logs->plan->at[logs->directory])) {
         buf_reset(why); /* the plan has told it, and ends each log before it */
         return DKV_OK;
     }

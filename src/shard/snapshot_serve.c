@@ -122,15 +122,12 @@ static void serving_read_work(struct job *job)
 {
     struct serving *v = serving_of(CONTAINER(job, struct snapshot_job, job));
     size_t got = 0;
-    char name[SNAPFILE_NAME_BYTES];
     v->err = DKV_OK;
     if (v->anew) {
         serving_close_work(job);
     }
     if (v->file == NULL) {
-        struct disk *disk = v->job.owner->disk;
-        snapfile_name(&v->question.id, name);
-        v->err = disk->ops->open(disk, name, &v->file);
+        v->err = snapfile_open(v->job.owner->disk, &v->question.id, &v->file);
     }
     buf_reset(&v->data);
     uint8_t *into = v->err == DKV_OK ? buf_extend(&v->data, v->question.length) : NULL;

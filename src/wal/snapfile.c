@@ -148,7 +148,7 @@ static dkv_err snapfile_read_pieces(struct disk_file *file, uint8_t *piece, snap
     return err;
 }
 
-static dkv_err snapfile_open(struct disk *disk, const struct snapfile_id *id, struct disk_file **out)
+dkv_err snapfile_open(struct disk *disk, const struct snapfile_id *id, struct disk_file **out)
 {
     char name[SNAPFILE_NAME_BYTES];
     snapfile_name(id, name);

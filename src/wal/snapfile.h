@@ -52,6 +52,9 @@ dkv_err snapfile_publish(struct snapfile *f) MUST_CHECK;
 /* Close and remove; of one published or none nothing happens. All zero afterwards. */
 void snapfile_abandon(struct snapfile *f);
 
+/* Open a published file; the caller closes it. DKV_NOT_FOUND. */
+dkv_err snapfile_open(struct disk *disk, const struct snapfile_id *id, struct disk_file **out) MUST_CHECK;
+
 /* Read a published file from begin to end in pieces. visit returns an error to stop with it. DKV_NOT_FOUND.
  */
 typedef dkv_err (*snapfile_visit)(void *ctx, struct slice bytes);

@@ -17,12 +17,24 @@ wait_until 10 "a snapshot" quiet compgen -G "$DIR/n1/snapshots/*1-*.snap"
 node_stop n1
 mv "$DIR/n1/journal" "$DIR/journal"
 
-refused() {
+refuses_with() { # WORDS [FLAGS...]
     : >"$DIR/n1.log"
-    node_start n1
+    node_start n1 "${@:2}"
     node_wait n1 20
     [[ $EXIT_CODE == 4 ]] || fail "exit code $EXIT_CODE: $(tail -n 2 "$DIR/n1.log")"
-    grep -q 'snap has what the journal lacks' "$DIR/n1.log" || fail "it says: $(tail -n 2 "$DIR/n1.log")"
+    [[ $(tail -n 1 "$DIR/n1.log") == *"$1"* ]] || fail "it says: $(tail -n 2 "$DIR/n1.log")"
+}
+
+recovers() { # DIRECTORY CITY; it runs afterwards, with flags
+    expect 0 ctl recover --apply --yes "$1"
+    read -r -a flags < <(grep -- --initial-cluster <<<"$OUT")
+    node_start n1 --data-dir "$1.recovered" "${flags[@]}"
+    cluster_wait_ready
+    expect_out "$2" ctl get city
+}
+
+refused() {
+    refuses_with 'snap has what the journal lacks'
     rm -r "$DIR/n1/journal"
 }
 
@@ -44,9 +56,7 @@ expect_out Augsburg ctl get city
 say "a damaged map is no loss, and it says so"
 node_stop n1
 echo rubbish >"$DIR/n1/snapshots/map"
-node_start n1
-node_wait n1 20
-[[ $EXIT_CODE == 4 && $(tail -n 1 "$DIR/n1.log") == *'remove that file'* ]] || fail "it says: $(tail -n 2 "$DIR/n1.log")"
+refuses_with 'remove that file'
 rm "$DIR/n1/snapshots/map"
 node_start n1
 cluster_wait_ready
@@ -74,11 +84,7 @@ say "recover does not take an older journal's word that nothing is lost, and goe
 cp "$DIR"/older/* "$DIR/n1/journal"
 expect 9 ctl recover --plan "$DIR/n1"
 [[ $ERR == *'newer than its journal'* ]] || fail "it says: $ERR"
-expect 0 ctl recover --apply --yes "$DIR/n1"
-read -r -a flags < <(grep -- --initial-cluster <<<"$OUT")
-node_start n1 --data-dir "$DIR/n1.recovered" "${flags[@]}"
-cluster_wait_ready
-expect_out Augsburg ctl get city
+recovers "$DIR/n1" Augsburg
 
 say "of a journal that is damaged it saves what was written before that place; without one, the snapshots"
 expect_out OK ctl put city Bremen
@@ -89,17 +95,11 @@ mv "$DIR/n1.recovered" "$DIR/damaged"
 cp -r "$DIR/damaged" "$DIR/bare"
 rm "$DIR"/bare/journal/*
 perl -0777 -pi -e 's/Zwickau/Zwickaw/' "$DIR"/damaged/journal/*.seg
-node_start n1 --data-dir "$DIR/damaged" "${flags[@]}"
-node_wait n1 20
-[[ $EXIT_CODE == 4 && $(tail -n 1 "$DIR/n1.log") == *'dkvctl recover'* ]] || fail "it says: $(tail -n 2 "$DIR/n1.log")"
+refuses_with 'dkvctl recover' --data-dir "$DIR/damaged" "${flags[@]}"
 
 saves() { # DIRECTORY CITY
     expect 9 ctl recover --plan "$1"
-    expect 0 ctl recover --apply --yes "$1"
-    read -r -a flags < <(grep -- --initial-cluster <<<"$OUT")
-    node_start n1 --data-dir "$1.recovered" "${flags[@]}"
-    cluster_wait_ready
-    expect_out "$2" ctl get city
+    recovers "$1" "$2"
     expect 3 ctl get later
     node_stop n1
 }

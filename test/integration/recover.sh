@@ -80,6 +80,8 @@ expect 0 recover "$DIR"/n[2-5]
 expect 9 recover "$DIR"/n[3-5] "$DIR/damaged" # it is no voter to count on
 [[ $OUT == *" damaged "*"$DIR/damaged"* && $ERR == *'journal of n2 is damaged'*'.seg: offset '* ]] ||
     fail "printed '$OUT', said '$ERR'"
+expect 9 recover -o json "$DIR/n3" "$DIR/damaged"
+[[ $OUT == *'"damage":null'*'"state":"damaged","damage":"'*'.seg: offset '* ]] || fail "printed '$OUT'"
 echo rubbish >"$DIR/damaged/snapshots/map"
 expect 10 recover "$DIR/n3" "$DIR/damaged"
 [[ $OUT == '' && $ERR == *"$DIR/damaged: its file map"* ]] || fail "printed '$OUT', said '$ERR'"
