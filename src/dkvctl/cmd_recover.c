@@ -357,8 +357,8 @@ static void recover_warn_of_doubts(const struct recover *r)
     }
 }
 
-/* Else nobody could tell why a voter that is here is not counted. */
-static void recover_warn_of_journals(const struct recover *r)
+/* Else nobody could tell why a voter that is here is not counted, or which node will not start. */
+static void recover_warn_of_files(const struct recover *r)
 {
     for (size_t i = 0; i < r->plan.n; i++) {
         if (found_is_damaged(&r->found[i])) {
@@ -373,18 +373,17 @@ static void recover_warn_of_journals(const struct recover *r)
                      "are used, but it does not count as here, and it may not start",
                      recover_name(r, i));
         }
+        if (r->found[i].lacks_snapshot) {
+            out_note(r->ctl, "a snapshot of %s is missing or damaged: it will not start", recover_name(r, i));
+        }
     }
 }
 
-/* Has any directory a log whose snapshot cannot be read? */
 static bool recover_lacks_snapshots(const struct recover *r)
 {
-    for (uint32_t shard = 0; shard < r->plan.map->shard_count; shard++) {
-        for (size_t i = 0; i < r->plan.n; i++) {
-            enum plan_use use;
-            if (plan_use(&r->plan, shard, i, &use) && use == PLAN_BROKEN) {
-                return true;
-            }
+    for (size_t i = 0; i < r->plan.n; i++) {
+        if (r->found[i].lacks_snapshot && plan_is_current(&r->plan, i)) {
+            return true;
         }
     }
     return false;
@@ -400,7 +399,7 @@ static int recover_conclude(const struct recover *r)
         out_note(r->ctl, "shard 0, the cluster map: its log may lack entries; the newest map here counts");
     }
     recover_warn_of_doubts(r);
-    recover_warn_of_journals(r);
+    recover_warn_of_files(r);
     if (unknown > 0) {
         out_error("recover: %" PRIu32 " of %" PRIu32
                   " shards may lose acknowledged writes: those that only missing "

@@ -40,6 +40,18 @@ static struct found_run found_last_run(const struct found_log *log)
     return run;
 }
 
+/* 0: the journal does not have that entry. */
+static uint64_t found_term_at(const struct found_log *log, uint64_t index)
+{
+    uint64_t term = 0;
+    for (size_t at = 0; at < log->runs.len && index <= log->last; at += sizeof(struct found_run)) {
+        struct found_run run;
+        memcpy(&run, log->runs.data + at, sizeof run);
+        term = run.first <= index ? run.term : term;
+    }
+    return term;
+}
+
 /* Void entries from index on. */
 static void found_cut(struct found_log *log, uint64_t from)
 {
@@ -298,38 +310,40 @@ static void found_detach(struct found *f, uint32_t group)
     }
 }
 
-/* Entries follow their snapshot, whose file is looked at. */
+/* Look at the file that the mark names. If it is lost and the journal has all that it stood for, there is no
+ * mark any more. */
+static void found_read_marked(struct found *f, uint32_t group, struct disk *files, struct members *out)
+{
+    struct found_log *log = &f->logs[group];
+    struct snapshot_head wanted = {
+        .cluster = f->cluster, .group = group, .index = log->mark.index, .term = log->mark.term};
+    log->commit = wanted.index > log->commit ? wanted.index : log->commit;
+    log->usable = found_read_snapshot(files, &wanted, out);
+    f->lacks_snapshot = f->lacks_snapshot || log->usable != DKV_OK;
+    if (found_means_damage(log->usable) && log->first == 1 &&
+        found_term_at(log, wanted.index) == wanted.term) {
+        log->mark = (struct journal_mark){0};
+        log->usable = DKV_OK;
+    }
+}
+
+/* Entries follow their snapshot, if they have one. */
 static dkv_err found_settle(struct found *f, uint32_t group, struct disk *files, struct buf *why)
 {
     struct found_log *log = &f->logs[group];
     struct members of_snapshot = {0};
-    uint64_t mark = log->mark.index;
-    if (mark != 0) {
-        struct snapshot_head wanted = {
-            .cluster = f->cluster, .group = group, .index = mark, .term = log->mark.term};
-        log->usable = found_read_snapshot(files, &wanted, &of_snapshot);
+    if (log->mark.index != 0) {
+        found_read_marked(f, group, files, &of_snapshot);
     }
+    uint64_t mark = log->mark.index;
     if (log->first != 0 && (log->first > mark + 1 || log->last < mark)) {
         found_detach(f, group);
     }
     log->term = log->first != 0 ? found_last_run(log).term : log->mark.term;
     log->last = log->first != 0 ? log->last : mark;
     log->snapshot = mark;
-    log->commit = mark > log->commit ? mark : log->commit;
     found_settle_members(log, &of_snapshot);
     return found_unread(group, log->usable, why);
-}
-
-/* 0: the journal does not have that entry. */
-static uint64_t found_term_at(const struct found_log *log, uint64_t index)
-{
-    uint64_t term = 0;
-    for (size_t at = 0; at < log->runs.len && index <= log->last; at += sizeof(struct found_run)) {
-        struct found_run run;
-        memcpy(&run, log->runs.data + at, sizeof run);
-        term = run.first <= index ? run.term : term;
-    }
-    return term;
 }
 
 /* Do the entries go on from that snapshot? If they begin just behind it, the journal has let go of those

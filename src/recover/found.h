@@ -2,7 +2,8 @@
  *
  * A damaged journal is read up to the damage, as by point-in-time recovery: that is what the journal once
  * was, like an older copy. Behind a hole nothing is trusted, for what is missing may have voided entries.
- * Snapshots stand in for what they cover, also if their marks are not reached.
+ * Snapshots stand in for what they cover, also if their marks are not reached; and a log that is there from
+ * its first entry stands in for a snapshot that is lost.
  *
  * For directories that no dkvd uses. Nothing is written, made or removed. Blocks. */
 #ifndef DKV_RECOVER_FOUND_H
@@ -48,6 +49,7 @@ struct found {
     uint32_t life; /* in which the node votes with this directory; 0: it never began to */
     uint8_t incarnation[INCARNATION_BYTES];
     bool overtaken;           /* a snapshot's file is newer than the journal, which may be an older copy */
+    bool lacks_snapshot;      /* a file that the journal names cannot be used, so the node does not start */
     struct buf damage;        /* owned; what is wrong with the journal, in one line; empty: nothing */
     struct found_peer *peers; /* owned; one for each node of the map, by id - 1 */
     struct map *map;          /* owned */
@@ -70,7 +72,7 @@ static inline bool found_is_damaged(const struct found *f)
     return f->damage.len > 0;
 }
 
-/* Does journal_read() end so when it has handed out all that can be had? */
+/* Is what a read ends with the files' own fault, so that no more can be had of them? */
 static inline bool found_means_damage(dkv_err err)
 {
     return err == DKV_CORRUPT || err == DKV_NOT_FOUND;

@@ -7,7 +7,7 @@
  * known. A log of a damaged journal does not count for that majority; if it is chosen, the loss is unknown.
  *
  * A directory that its node gave up (the newest map here says that the node has another life) has no say: it
- * is as if it was missing. So is a log whose snapshot cannot be read. */
+ * is as if it was missing. So is a log that needs a snapshot which cannot be read. */
 #ifndef DKV_RECOVER_PLAN_H
 #define DKV_RECOVER_PLAN_H
 
@@ -27,7 +27,7 @@ enum plan_use {
     PLAN_SPARE,    /* good, but another one is at least as far */
     PLAN_EMPTY,    /* the replica has nothing stored, or the node never began to vote */
     PLAN_GIVEN_UP, /* of a former life of its node */
-    PLAN_BROKEN,   /* the file of its snapshot is missing or damaged */
+    PLAN_BROKEN,   /* it begins behind a snapshot whose file is missing or damaged */
 };
 
 struct plan_shard {

@@ -96,11 +96,20 @@ static struct saved *rebuild_saved(void *ctx, uint32_t group)
     return wanted ? &logs->saved[group] : NULL;
 }
 
+/* At a mark the entries before it are forgotten: not where they stand in for its file. */
+static dkv_err rebuild_on_mark(void *ctx, uint32_t group, const struct journal_mark *mark)
+{
+    struct saved_groups *groups = ctx;
+    struct rebuild_logs *logs = groups->ctx;
+    bool is_unused = rebuild_saved(logs, group) != NULL && rebuild_log(logs->plan, group)->snapshot == 0;
+    return is_unused && !mark->anew ? DKV_OK : saved_replay(groups).mark(groups, group, mark);
+}
+
 static dkv_err rebuild_read(struct rebuild_logs *logs, struct disk *journal, struct buf *why)
 {
-    struct saved_groups groups = {
-        .ctx = logs, .find = rebuild_saved, .other = DKV_OK, .trailing_bytes = SNAPSHOT_TRAILING_BYTES};
+    struct saved_groups groups = {.ctx = logs, .find = rebuild_saved, .other = DKV_OK};
     struct journal_replay replay = saved_replay(&groups);
+    replay.mark = rebuild_on_mark;
     dkv_err err = journal_read(journal, &replay, why);
     if (found_means_damage(err) && found_is_damaged(&logs->plan->at[logs->directory])) {
         buf_reset(why); /* the plan has told it, and ends each log before it */

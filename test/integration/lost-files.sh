@@ -74,6 +74,22 @@ node_start n1
 cluster_wait_ready
 expect_out Augsburg ctl get city
 
+say "a snapshot that is lost costs nothing while the journal has the whole log"
+node_stop n1
+cp -r "$DIR/n1" "$DIR/young"
+rm "$DIR"/young/snapshots/*.snap
+refuses_with 'dkvctl recover' --data-dir "$DIR/young"
+expect 0 ctl recover --plan "$DIR/young"
+recovers "$DIR/young" Augsburg
+node_stop n1
+
+say "but all keys if the log begins behind it, and that is told"
+rm "$DIR"/young.recovered/snapshots/*.snap
+expect 9 ctl recover --plan "$DIR/young.recovered"
+[[ $OUT == *no-snapshot* && $ERR == *'ALL KEYS of 1 of 1'* ]] || fail "printed '$OUT', said '$ERR'"
+node_start n1
+cluster_wait_ready
+
 say "a write into a journal that was removed is not acknowledged"
 rm "$DIR"/n1/journal/*
 ! quiet ctl -t 2s put city Munich || fail "it was acknowledged"

@@ -73,7 +73,7 @@ expect 3 recover "$DIR/nowhere"
 [[ ! -e $DIR/nowhere ]] || fail "a directory was made"
 rm "$DIR"/n1/snapshots/*.snap
 expect 9 recover "$DIR/n1"
-grep -q 'no-snapshot' <<<"$OUT" || fail "lost snapshots are not told: $OUT"
+[[ $ERR == *'a snapshot of n1 is missing or damaged'* ]] || fail "lost snapshots are not told: $ERR"
 cp -a "$DIR/n2" "$DIR/damaged"
 "$BIN/flips" one "$DIR/damaged/journal" 7 >/dev/null
 expect 0 recover "$DIR"/n[2-5]

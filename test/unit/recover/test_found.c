@@ -309,6 +309,23 @@ START_TEST(a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read
 }
 END_TEST
 
+START_TEST(a_lost_snapshot_is_not_needed_if_the_journal_has_all_that_it_stood_for)
+{
+    put_change(1, 1, 1, &one);
+    put(1, 2, 7, 2);
+    mark(1, 5, 2, false);
+    put(2, _i == 0 ? 2 : 1, 7, 2); /* the first entry is gone, or they are of another term */
+    mark(2, 5, _i == 0 ? 2 : 3, false);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert(found.lacks_snapshot);
+    ck_assert_int_eq(found.logs[1].usable, DKV_OK);
+    ck_assert_uint_eq(found.logs[1].snapshot, 0);
+    ck_assert_uint_eq(found.logs[1].members.n, 1);
+    expect_log(1, 2, 8, 5);
+    ck_assert_int_eq(found.logs[2].usable, DKV_NOT_FOUND);
+}
+END_TEST
+
 START_TEST(a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_whole)
 {
     char name[SNAPFILE_NAME_BYTES];
@@ -494,6 +511,7 @@ Suite *found_suite(void)
     tcase_add_test(c, the_configuration_is_the_latest_in_log_or_snapshot);
     tcase_add_test(c, a_change_behind_the_snapshot_is_later_than_its_own);
     tcase_add_test(c, a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read);
+    tcase_add_loop_test(c, a_lost_snapshot_is_not_needed_if_the_journal_has_all_that_it_stood_for, 0, 2);
     tcase_add_test(c, a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_whole);
     tcase_add_loop_test(c, a_newer_snapshot_within_the_log_stands_in_for_one_that_is_gone, 0, 2);
     tcase_add_test(c, of_a_log_that_does_not_follow_its_snapshot_that_is_left);

@@ -216,6 +216,21 @@ static uint32_t seat(void)
     return map_shard(new_map, SHARD)->replicas[0].node;
 }
 
+/* Of the state that the new cluster begins with, made of a log that ends there. */
+static uint64_t rebuilt_hash(uint64_t last)
+{
+    struct snapshot_loaded loaded;
+    ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_OK);
+    struct snapshot_source from = {.disk = targets[seat() - 1],
+                                   .ring = ring,
+                                   .cluster = new_map->cluster,
+                                   .id = {.group = SHARD, .index = last + REBUILD_GAP, .term = 3}};
+    ck_assert_int_eq(snapshot_load(&from, &loaded), DKV_OK);
+    uint64_t hash = state_hash(loaded.image.state);
+    image_free(&loaded.image);
+    return hash;
+}
+
 static const uint64_t snapshots[] = {0, 1, 23, LAST - 1};
 
 START_TEST(the_state_of_the_whole_log_is_the_new_clusters_snapshot)
@@ -282,17 +297,15 @@ START_TEST(a_shard_without_a_log_begins_far_behind_what_it_had)
 }
 END_TEST
 
-START_TEST(so_does_one_whose_snapshot_is_lost)
+START_TEST(a_log_that_is_there_from_its_first_entry_stands_in_for_a_lost_snapshot)
 {
     char name[SNAPFILE_NAME_BYTES];
     make_old_with(true, 23);
     snapfile_name(&(struct snapfile_id){.group = SHARD, .index = 23, .term = 2}, name);
     memdisk_drop(old_files, name);
     make_plan();
-    ck_assert_int_eq(plan.shards[SHARD].loss, PLAN_ALL);
-    ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_OK);
-    snapfile_name(&(struct snapfile_id){.group = SHARD, .index = LAST + REBUILD_GAP, .term = 1}, name);
-    ck_assert_ptr_nonnull(memdisk_get(new_files[seat() - 1], name).data);
+    ck_assert_int_eq(plan.shards[SHARD].loss, PLAN_UNKNOWN);
+    ck_assert_uint_eq(rebuilt_hash(LAST), state_hash(twin));
 }
 END_TEST
 
@@ -326,7 +339,7 @@ START_TEST(a_disk_that_fails_at_any_call_is_told)
 }
 END_TEST
 
-/* ---- a damaged journal -------------------------------------------------------------------------------- */
+/* ---- a long journal, and damage ----------------------------------------------------------------------- */
 
 #define LONG_LAST     600u
 #define LONG_SNAPSHOT 480u /* the second; the first stood for half of that */
@@ -369,19 +382,11 @@ static void make_long(void)
 /* The new cluster has the state that the old one had after some entry: returns which. */
 static uint64_t salvage(void)
 {
-    struct snapshot_loaded loaded;
     make_plan();
     uint64_t last = found.logs[SHARD].last;
     ck_assert(last >= LONG_SNAPSHOT && last <= LONG_LAST);
     ck_assert(last == LONG_LAST || (found.damage.len > 0 && plan.shards[SHARD].here == 0));
-    ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_OK);
-    struct snapshot_source from = {.disk = targets[seat() - 1],
-                                   .ring = ring,
-                                   .cluster = new_map->cluster,
-                                   .id = {.group = SHARD, .index = last + REBUILD_GAP, .term = 3}};
-    ck_assert_int_eq(snapshot_load(&from, &loaded), DKV_OK);
-    ck_assert_uint_eq(state_hash(loaded.image.state), hashes[last]);
-    image_free(&loaded.image);
+    ck_assert_uint_eq(rebuilt_hash(last), hashes[last]);
     return last;
 }
 
@@ -472,6 +477,20 @@ START_TEST(damage_in_a_segment_that_is_no_longer_needed_costs_nothing_once_it_is
 }
 END_TEST
 
+START_TEST(a_shard_whose_log_begins_behind_a_lost_snapshot_begins_empty_and_far_behind_it)
+{
+    char name[SNAPFILE_NAME_BYTES];
+    make_long();
+    snapfile_name(&(struct snapfile_id){.group = SHARD, .index = LONG_SNAPSHOT, .term = 3}, name);
+    memdisk_drop(old_files, name);
+    make_plan();
+    ck_assert_int_eq(plan.shards[SHARD].loss, PLAN_ALL);
+    ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_OK);
+    snapfile_name(&(struct snapfile_id){.group = SHARD, .index = LONG_LAST + REBUILD_GAP, .term = 1}, name);
+    ck_assert_ptr_nonnull(memdisk_get(new_files[seat() - 1], name).data);
+}
+END_TEST
+
 Suite *rebuild_suite(void)
 {
     Suite *s = suite_create("rebuild");
@@ -482,13 +501,14 @@ Suite *rebuild_suite(void)
                         sizeof snapshots / sizeof snapshots[0]);
     tcase_add_test(c, the_new_directories_are_those_of_members_that_vote);
     tcase_add_test(c, a_shard_without_a_log_begins_far_behind_what_it_had);
-    tcase_add_test(c, so_does_one_whose_snapshot_is_lost);
+    tcase_add_test(c, a_log_that_is_there_from_its_first_entry_stands_in_for_a_lost_snapshot);
     tcase_add_test(c, the_nodes_that_go_on_are_named_and_so_are_their_replicas);
     tcase_add_test(c, a_disk_that_fails_at_any_call_is_told);
     tcase_add_test(c, wherever_a_bit_flips_all_entries_before_it_are_saved);
     tcase_add_test(c, the_entries_before_a_missing_segment_are_saved_and_none_behind_it);
     tcase_add_test(c, so_are_those_in_a_segment_that_is_cut_short);
     tcase_add_test(c, damage_in_a_segment_that_is_no_longer_needed_costs_nothing_once_it_is_taken_away);
+    tcase_add_test(c, a_shard_whose_log_begins_behind_a_lost_snapshot_begins_empty_and_far_behind_it);
     suite_add_tcase(s, c);
     return s;
 }
