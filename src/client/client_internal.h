@@ -40,6 +40,7 @@
 #define CLIENT_BACKOFF_MAX_MS  200u
 #define CLIENT_PATIENCE_MIN_MS 20u
 #define CLIENT_PATIENCE_MAX_MS 2000u
+#define CLIENT_GRACE_MS        200u /* a repeated call waits for a new home to greet, if others are up */
 #define CLIENT_DOUBLINGS_MAX   4u   /* of that, for a call that hangs wherever it is sent */
 #define CLIENT_LAST_MS         100u /* before the deadline no write is sent again that may be left at that */
 #define CLIENT_ENDPOINTS_MAX   ((size_t)2 * NODES_MAX) /* configured and learned */
@@ -83,6 +84,7 @@ struct client_endpoint {
     char node[NODE_NAME_MAX + 1]; /* who greeted there; empty: not known */
     unsigned failures;            /* connections that were never greeted */
     uint64_t shunned_ms;          /* not dialed before then, unless it is home */
+    bool was_home;                /* in this round */
 };
 
 struct client_core {
@@ -183,14 +185,15 @@ bool pool_is_overdue(const struct client_core *core, size_t endpoint);
 /* A new connection to an endpoint that has none. NULL: there are too many. */
 struct client_conn *pool_dial(struct client_core *core, size_t endpoint, uint64_t now_ms);
 
-/* Another endpoint than this one's is home from now on, if there is any. */
-void pool_leave_home(struct client_core *core, const struct client_conn *conn);
+/* Another endpoint is home from now on, if there is any: each once in a round, first those that are up. */
+void pool_leave_home(struct client_core *core);
 
 /* An endpoint that is not home was no good. */
 void pool_shun(struct client_core *core, const struct client_conn *conn, uint64_t now_ms);
 
-/* Where a call is to be sent now. NULL: nowhere yet. */
-struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms);
+/* Where a call is to be sent now. NULL: nowhere yet; if time alone changes that, *ready_ms is no later. */
+struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms,
+                                uint64_t *ready_ms);
 
 /* Begin to ask for what is wanted of the map. */
 void pool_ask(struct client_core *core, uint64_t now_ms);

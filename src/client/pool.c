@@ -7,8 +7,12 @@
  * What can go wrong: there is no connection there yet, or none can be had: home takes the call meanwhile; the
  * call comes to nothing there: it is repeated at home; the map or a leader is out of date: whoever is asked
  * passes the call on, and its answer tells who leads now, and if there is a newer map; home is left for one
- * shard's trouble, and the next one is frozen: until that has greeted, new calls go where they can. */
+ * shard's trouble, and the next one is frozen: until that has greeted, new calls go where they can, and after
+ * a moment the others, too; nodes that are cut off keep their connections and refuse all: so home goes round,
+ * and none is home a second time before all were. */
 #include "client/client_internal.h"
+
+#include "base/deadline.h"
 
 #include <stdio.h>
 
@@ -105,18 +109,33 @@ bool pool_is_overdue(const struct client_core *core, size_t endpoint)
     return false;
 }
 
-void pool_leave_home(struct client_core *core, const struct client_conn *conn)
+/* Of those behind home that have not had their turn: the first that is up, else the first. Home: none. */
+static size_t pool_next_home(struct client_core *core)
 {
-    size_t n = core->endpoint_count;
-    core->home = (conn->endpoint + 1) % n;
-    for (size_t i = 1; i < n; i++) {
-        size_t endpoint = (conn->endpoint + i) % n;
-        const struct client_conn *other = pool_at(core, endpoint);
-        if (other != NULL && other->state == CONN_UP) {
-            core->home = endpoint;
-            return;
+    size_t next = core->home;
+    for (size_t i = 1; i < core->endpoint_count; i++) {
+        size_t endpoint = (core->home + i) % core->endpoint_count;
+        const struct client_conn *conn = pool_at(core, endpoint);
+        if (core->endpoints[endpoint].was_home) {
+            continue;
+        }
+        if (conn != NULL && conn->state == CONN_UP) {
+            return endpoint;
+        }
+        next = next == core->home ? endpoint : next;
+    }
+    return next;
+}
+
+void pool_leave_home(struct client_core *core)
+{
+    core->endpoints[core->home].was_home = true;
+    if (pool_next_home(core) == core->home) {
+        for (size_t i = 0; i < core->endpoint_count; i++) {
+            core->endpoints[i].was_home = false;
         }
     }
+    core->home = pool_next_home(core);
 }
 
 void pool_shun(struct client_core *core, const struct client_conn *conn, uint64_t now_ms)
@@ -139,7 +158,8 @@ static struct client_conn *pool_direct(struct client_core *core, const struct cl
     return conn != NULL && conn->state == CONN_UP ? conn : NULL;
 }
 
-struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms)
+struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms,
+                                uint64_t *ready_ms)
 {
     bool is_free = core->direct && call->attempts == 0;
     struct client_conn *leader = is_free ? pool_direct(core, call, now_ms) : NULL;
@@ -147,10 +167,15 @@ struct client_conn *pool_choose(struct client_core *core, const struct client_ca
         return leader;
     }
     struct client_conn *home = pool_home(core);
-    if (home == NULL || !home->has_greeted) {
-        return is_free ? pool_any_up(core) : NULL;
+    if (home != NULL && home->has_greeted) {
+        return home->state == CONN_UP ? home : NULL;
     }
-    return home->state == CONN_UP ? home : NULL;
+    uint64_t silent_ms = home == NULL ? UINT64_MAX : home->heard_ms + CLIENT_GRACE_MS;
+    if (is_free || now_ms >= silent_ms) {
+        return pool_any_up(core);
+    }
+    *ready_ms = deadline_earlier(*ready_ms, silent_ms);
+    return NULL;
 }
 
 /* ---- endpoints ---------------------------------------------------------------------------------------- */

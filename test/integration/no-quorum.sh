@@ -55,3 +55,10 @@ expect 0 ctl get "$key"
 expect_out OK ctl put "$key" again
 expect_out again ctl get "$key"
 wait_until 20 "the log of $survivor to say that it is well" grep -q 'event=healthy ' "$DIR/$survivor.log"
+
+say "a client gets past a node that is cut off and an endpoint where nobody is"
+node_stop n1
+node_start n1 --peer "$(peer_of n4)" # where the others do not look for it
+wait_until 20 "n1 to answer" quiet ctl_at n1 -t 1s -c stale get "$key"
+expect_out OK "$BIN/dkvctl" -v -e "$(client_of n1),$(client_of n4),$(client_of n3)" -t 20s put "$key" past
+[[ $ERR == *'was answered at attempt '* && $ERR != *"by $(client_of n1)"* ]] || fail "n1 was not cut off: $ERR"

@@ -87,7 +87,7 @@ static const struct script {
     {"but is used if it comes before the next", OP_PUT, "D0 q s D1 q y c S a", DKV_OK, 1},
     {"or before the one after", OP_PUT, "D0 q s D1 q s D2 q y c S a", DKV_OK, 1},
     {"or after the next was refused", OP_PUT, "D0 q s D1 r y c S a", DKV_OK, 1},
-    {"or if the next stays silent", OP_PUT, "D0 q s D1 y c s S a", DKV_OK, 1},
+    {"or if the next stays silent", OP_PUT, "D0 q s D1 y c S a", DKV_OK, 1},
     {"a name is looked up again: a packet may be lost", OP_PUT, "D0 q s D1 r D2 r D0 q Y z c S a", DKV_OK, 1},
     {"the first of two lookups of a name wins", OP_PUT, "D0 q s D1 r D2 r D0 q y Z c S a", DKV_OK, 1},
     {"one that fails late disturbs nobody", OP_PUT, "D0 q s D1 r D2 r D0 q v Y c S a", DKV_OK, 1},

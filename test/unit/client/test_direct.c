@@ -23,6 +23,7 @@ struct town {
     uint32_t leader[TOWN_SHARDS + 1]; /* a node; 0: none, then nothing is applied */
     bool down[TOWN_DOORS];            /* refuses connections */
     bool hangs[TOWN_DOORS];           /* accepts, and says nothing more */
+    bool cut_off[TOWN_DOORS];         /* reaches no leader, and says so */
     struct {
         struct rig_sent sent;
         enum op op;
@@ -118,7 +119,7 @@ static void town_answer(struct town *t, unsigned i)
         map_encode(t->map, &body);
     } else if (t->pending[i].op == OP_MEMBERS) {
         town_put_members(&body);
-    } else if (shard != 0 && leader == 0) {
+    } else if (shard != 0 && (leader == 0 || t->cut_off[town_node(t, sent.conn)])) {
         rep.err = DKV_UNAVAILABLE;
     } else if (shard != 0) {
         rep.leader = slice_str(t->map->nodes[leader - 1].name);
@@ -187,13 +188,17 @@ static void probe_on_reply(struct client_call *call)
     p->err = call->reply.err;
 }
 
-/* One request to its end, which comes in time. */
-static void town_try(struct town *t, struct probe *p, const struct request *req)
+static void town_begin(struct town *t, struct probe *p, const struct request *req)
 {
-    uint64_t end_ms = t->rig.now_ms + RIG_TIMEOUT;
     *p = (struct probe){.call = {.request = *req, .cb = probe_on_reply}};
     client_core_call(&t->rig.core, &p->call, t->rig.now_ms);
     town_talk(t);
+}
+
+/* For its end, which comes in time. */
+static void town_wait(struct town *t, const struct probe *p)
+{
+    uint64_t end_ms = t->rig.now_ms + RIG_TIMEOUT;
     while (!p->done) {
         t->rig.now_ms = t->rig.wake_ms > t->rig.now_ms ? t->rig.wake_ms : t->rig.now_ms;
         ck_assert_uint_le(t->rig.now_ms, end_ms);
@@ -205,7 +210,8 @@ static void town_try(struct town *t, struct probe *p, const struct request *req)
 static uint32_t town_ask(struct town *t, const struct request *req, dkv_err err)
 {
     struct probe p;
-    town_try(t, &p, req);
+    town_begin(t, &p, req);
+    town_wait(t, &p);
     ck_assert_int_eq(p.err, err);
     return p.call.endpoint->port - 5000u;
 }
@@ -304,7 +310,7 @@ START_TEST(what_comes_to_nothing_at_the_leader_is_repeated_at_home)
     t.leader[5] = 0; /* nobody leads for a while: all say so, and nobody is left for it */
     unsigned dials = t.rig.dials;
     town_ask(&t, &(struct request){.op = OP_PUT, .key = town_key(&t, 5), .timeout_ms = 500}, DKV_UNAVAILABLE);
-    ck_assert_uint_le(t.rig.dials, dials + 2); /* to the one that hangs */
+    ck_assert_uint_eq(t.rig.dials, dials + 3); /* the one that hangs, and the two doors that were not tried */
     town_fini(&t);
 }
 END_TEST
@@ -334,10 +340,8 @@ START_TEST(a_node_that_refused_one_call_takes_others_while_the_next_home_is_sile
     town_init(&t, TOWN_NODES, 3);
     t.hangs[2] = true;
     t.leader[5] = 0;
-    struct probe refused = {
-        .call = {.request = {.op = OP_PUT, .key = town_key(&t, 5)}, .cb = probe_on_reply}};
-    client_core_call(&t.rig.core, &refused.call, t.rig.now_ms);
-    town_talk(&t);
+    struct probe refused;
+    town_begin(&t, &refused, &(struct request){.op = OP_PUT, .key = town_key(&t, 5)});
     ck_assert_uint_eq(t.rig.core.home, 1);
 
     uint64_t begun_ms = t.rig.now_ms;
@@ -351,6 +355,36 @@ START_TEST(a_node_that_refused_one_call_takes_others_while_the_next_home_is_sile
     ck_assert(refused.done && refused.err == DKV_OK);
     ck_assert_uint_eq(refused.call.attempts, 2);
     ck_assert_uint_eq(town_put(&t, 1), 2);
+    town_fini(&t);
+}
+END_TEST
+
+START_TEST(a_call_gets_past_a_node_that_refuses_it_and_another_that_is_no_good)
+{
+    struct town t;
+    town_init(&t, TOWN_NODES, 3);
+    t.cut_off[1] = true;
+    t.cut_off[2] = _i == 0;
+    t.down[2] = _i == 1;
+    t.hangs[2] = _i == 2;
+    ck_assert_uint_eq(town_put(&t, 1), 3);
+    town_fini(&t);
+}
+END_TEST
+
+START_TEST(a_call_that_was_refused_does_not_wait_long_for_a_silent_home)
+{
+    struct town t;
+    town_init(&t, TOWN_NODES, 3);
+    t.hangs[2] = true;
+    t.leader[5] = 0;
+    uint64_t begun_ms = t.rig.now_ms;
+    struct probe p;
+    town_begin(&t, &p, &(struct request){.op = OP_PUT, .key = town_key(&t, 5)});
+    t.leader[5] = 3;
+    town_wait(&t, &p);
+    ck_assert_int_eq(p.err, DKV_OK);
+    ck_assert_uint_lt(t.rig.now_ms, begun_ms + t.rig.core.patience_ms / 2);
     town_fini(&t);
 }
 END_TEST
@@ -471,7 +505,8 @@ START_TEST(it_finds_back_to_the_leaders_after_anything)
                 rig_close(&t.rig, conn, "reset");
             }
             uint32_t shard = 1 + (uint32_t)rng_below(&rng, TOWN_SHARDS);
-            town_try(&t, &p, &(struct request){.op = OP_PUT, .key = town_key(&t, shard)});
+            town_begin(&t, &p, &(struct request){.op = OP_PUT, .key = town_key(&t, shard)});
+            town_wait(&t, &p);
             ck_assert(p.err == DKV_OK || p.err == DKV_UNKNOWN || p.err == DKV_UNAVAILABLE);
             t.rig.now_ms += rng_below(&rng, 100);
         }
@@ -505,6 +540,8 @@ Suite *direct_suite(void)
     tcase_add_test(t, what_comes_to_nothing_at_the_leader_is_repeated_at_home);
     tcase_add_test(t, a_leader_that_cannot_be_reached_is_asked_by_way_of_home);
     tcase_add_test(t, a_node_that_refused_one_call_takes_others_while_the_next_home_is_silent);
+    tcase_add_loop_test(t, a_call_gets_past_a_node_that_refuses_it_and_another_that_is_no_good, 0, 3);
+    tcase_add_test(t, a_call_that_was_refused_does_not_wait_long_for_a_silent_home);
     tcase_add_test(t, when_home_breaks_a_connection_that_stands_is_home);
     tcase_add_test(t, a_newer_map_is_asked_for_but_not_all_the_time);
     tcase_add_test(t, reads_that_any_replica_may_answer_stay_at_home_if_it_has_one);
