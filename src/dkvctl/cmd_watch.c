@@ -214,8 +214,8 @@ static void watch_take(struct watching *w)
 static void watch_compacted(struct watching *w)
 {
     watch_take_cursor(w);
-    out_error("watch: events since then are gone (a shard keeps only the last ones): scan the keys, then "
-              "go on with the cursor below");
+    out_error("watch: events since then are gone (a shard keeps only the last ones), or the cursor is of "
+              "other keys or another cluster: scan the keys, then go on with the cursor below");
     watch_tell_cursor(w);
     w->code = 1;
 }

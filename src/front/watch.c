@@ -624,7 +624,8 @@ static bool watch_shard(struct router_call *call, uint32_t *shard)
     return true;
 }
 
-/* A cursor of another cluster is none here: what came since is as good as gone. */
+/* A cursor of another cluster is none here, nor is one of other keys for the shards that it lacks: what came
+ * since is as good as gone. */
 static void watch_begin(struct router_call *call, uint32_t shard, struct token *cursor)
 {
     uint16_t cluster = promise_cluster(call);
@@ -641,12 +642,12 @@ static void watch_begin(struct router_call *call, uint32_t shard, struct token *
         return;
     }
     w->cursor = *cursor;
-    w->compacted = foreign;
     w->cursor.cluster = cluster;
     w->cursor.epoch = node_map(router_node(call->router))->epoch;
     for (uint32_t i = 0; i < parts; i++) {
         watch_place_part(w, i, shard != 0 ? shard : i + 1);
     }
+    w->compacted = foreign || (w->starts && w->cursor.n > 0);
     list_push(&ws->waiting, &w->link);
     uint64_t look_ms = router_now(call->router) + WATCH_LOOK_MS;
     ws->look_ms = deadline_earlier(ws->look_ms, look_ms);

@@ -177,8 +177,8 @@ START_TEST(one_poll_reads_all_there_is_however_many_turns_it_takes)
 }
 END_TEST
 
-/* Else they would be held, of all other shards, for as long as that one takes. */
-START_TEST(a_cursor_that_lacks_a_shard_gets_its_place_before_any_events)
+/* Before any events: else they would be held, of all other shards, for as long as that one takes. */
+START_TEST(a_cursor_that_lacks_a_shard_gets_its_place_and_is_told_that_it_missed_some)
 {
     struct world *w = running(3, 2);
     struct token part = {.cluster = TOKEN_CLUSTER(w->map->cluster)};
@@ -187,7 +187,7 @@ START_TEST(a_cursor_that_lacks_a_shard_gets_its_place_before_any_events)
     token_add(&part, (struct token_place){.shard = 1, .index = 1});
     watcher_init(&one, w, "", true);
     token_encode(&part, &one.cursor);
-    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_COMPACTED);
     ck_assert_uint_eq(one.events, 0);
     ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
     ck_assert_uint_gt(one.last[1], 0);
@@ -220,7 +220,7 @@ Suite *watch_load_suite(void)
     tcase_add_test(t, an_event_wakes_all_who_want_it_and_nobody_else);
     tcase_add_loop_test(t, a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest, 0, 2);
     tcase_add_test(t, one_poll_reads_all_there_is_however_many_turns_it_takes);
-    tcase_add_test(t, a_cursor_that_lacks_a_shard_gets_its_place_before_any_events);
+    tcase_add_test(t, a_cursor_that_lacks_a_shard_gets_its_place_and_is_told_that_it_missed_some);
     tcase_add_test(t, a_watch_of_more_shards_than_a_cursor_holds_is_refused_for_good);
     suite_add_tcase(s, t);
     return s;
