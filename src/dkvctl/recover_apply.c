@@ -26,6 +26,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -127,10 +128,12 @@ static int apply_make(const char *folder)
         code = 1;
     } else {
         name = apply_path(folder, APPLY_MAKING, &path);
-        if (name == NULL || mkdir(name, 0700) != 0) {
-            out_error("recover: %s" APPLY_MAKING
-                      " cannot be made, or is what an earlier attempt left: remove it",
-                      folder);
+        if (name == NULL) {
+            code = out_no_memory();
+        } else if (mkdir(name, 0700) != 0) {
+            out_error("recover: %s cannot be made: %s; %s", name, strerror(errno),
+                      errno == EEXIST ? "if an earlier attempt left it, remove it"
+                                      : "name a symbolic link to the directory, and it is made beside that");
             code = 1;
         }
     }

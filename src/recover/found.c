@@ -487,7 +487,7 @@ static dkv_err found_read_map(struct found *f, struct disk *files, struct buf *w
 {
     dkv_err err = maps_peek(files, &f->map);
     if (err != DKV_OK) {
-        buf_put_text(why, "its file map cannot be used");
+        buf_put_text(why, "its file map cannot be used (if there is none, dkvd writes one when it starts)");
         return err;
     }
     f->logs = mem_zalloc(f->map->shard_count, sizeof *f->logs);

@@ -149,14 +149,14 @@ static void maps_explain(const struct maps *m, dkv_err err, struct buf *why)
     case DKV_NOT_FOUND:
         buf_printf(why,
                    "the journal is missing, though this data directory has been used: is its file system "
-                   "mounted? If it is lost, empty the directory, and bring the node back with: dkvctl member "
-                   "replace %s",
+                   "mounted? If it is lost, move the directory away, and bring the node back with: dkvctl "
+                   "member replace %s" NODE_OR_RECOVER,
                    m->config.name);
         break;
     case DKV_CORRUPT:
         buf_printf(why,
-                   "the file %s is damaged; bring the node back with: dkvctl member replace %s; if it is the "
-                   "only node, remove that file",
+                   "the file %s is damaged; bring the node back with: dkvctl member replace %s; if no other "
+                   "node has its data, remove that file and start again",
                    MAPS_FILE, m->config.name);
         break;
     case DKV_LOCKED:

@@ -19,6 +19,9 @@
 #include "base/jobs.h"
 #include "topo/map.h"
 
+/* Ends the advice to replace a node whose journal or snapshots are lost. */
+#define NODE_OR_RECOVER "; if no other node has its data, dkvctl recover saves what is left"
+
 struct maps; /* opaque */
 
 struct maps_config {

@@ -12,9 +12,6 @@
 #include "shard/saved.h"
 #include "wal/journal.h"
 
-/* Ends the advice to replace a node whose journal or snapshots are damaged. */
-#define NODE_OR_RECOVER "; if no other node has its data, dkvctl recover saves what is left"
-
 /* A replica of this node, and what the node does for it. */
 struct seat {
     struct replica *replica; /* NULL: not started */

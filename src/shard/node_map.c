@@ -379,7 +379,8 @@ static dkv_err replace_check_shard(struct node *n, const struct map_shard *shard
     }
     if (up <= shard->replica_count / 2) {
         buf_printf(why,
-                   "only %u of %u replicas of shard %u are up without node %s: start the other nodes first",
+                   "only %u of %u replicas of shard %u are up without node %s: start the other nodes first; "
+                   "if their data is lost, too, see dkvctl recover",
                    up, shard->replica_count, shard->id, name);
         return DKV_BAD_REQUEST;
     }

@@ -88,6 +88,10 @@ made=$(tail -n 1 <<<"$OUT")
 mkdir "$DIR/n2.old.recovering"
 expect 1 "$BIN/dkvctl" recover --apply --yes "$DIR/n2.old"
 [[ ! -e $DIR/n2.old.recovered ]] || fail "what an earlier attempt left was used"
+mkdir "$DIR/elsewhere"
+ln -s "$DIR/n2.old" "$DIR/elsewhere/n2"
+expect 0 "$BIN/dkvctl" recover --apply --yes "$DIR/elsewhere/n2"
+[[ -d $DIR/elsewhere/n2.recovered ]] || fail "nothing was made beside the link"
 say "--output json says the same, a recovered node can be recovered, what a failed attempt left is not used"
 rm -rf "$DIR"/n? "$DIR"/n?.* "$DIR"/*.log
 
