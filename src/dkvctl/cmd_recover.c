@@ -22,11 +22,12 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 struct recover {
     struct ctl *ctl;
     struct net *net;
-    char **folders; /* the operands */
+    char **folders; /* the operands, without the names before them */
     struct lockfile locks[NODES_MAX];
     struct found found[NODES_MAX];
     size_t n; /* of them, taken up so far */
@@ -54,9 +55,21 @@ static int recover_found(struct recover *r, const char *folder, const struct fou
     return err_exit_code(err);
 }
 
-static int recover_read(struct recover *r, const char *folder)
+/* Of NAME=DIR the name, which is taken off; a directory with '=' is told from that by a slash before it. */
+static struct slice recover_take_name(char **operand)
 {
-    struct found_source from = {0};
+    struct slice name = slice_of(*operand, strcspn(*operand, "=/"));
+    if ((*operand)[name.len] != '=' || name.len == 0) {
+        return (struct slice){0};
+    }
+    *operand += name.len + 1;
+    return name;
+}
+
+static int recover_read(struct recover *r, char **operand)
+{
+    struct found_source from = {.name = recover_take_name(operand)};
+    const char *folder = *operand;
     struct lockfile *lock = &r->locks[r->n++];
     lock->fd = -1;
     int code = datadir_open("recover", r->net, folder, "journal", &from.journal);
@@ -451,7 +464,7 @@ static int recover_run(struct recover *r, int n, const struct recover_wish *wish
         return out_no_memory();
     }
     for (int i = 0; i < n; i++) {
-        int code = recover_read(r, r->folders[i]);
+        int code = recover_read(r, &r->folders[i]);
         if (code != 0) {
             return code;
         }

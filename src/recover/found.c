@@ -457,20 +457,24 @@ static dkv_err found_read_headers(struct disk *journal, const struct buf *names,
     return result;
 }
 
-/* Whose journal it is: the reader of journals reads anybody's, and holds its segments against each other. In
- * a cluster of one node there is no doubt. */
-static dkv_err found_read_owner(struct found *f, struct disk *journal, struct buf *why)
+/* Whose journal it is: the reader of journals reads anybody's, and holds its segments against each other.
+ * Without a header the name counts, and in a cluster of one node there is no doubt. */
+static dkv_err found_read_owner(struct found *f, const struct found_source *from, struct buf *why)
 {
     struct buf names = {0};
-    struct segment_header header = {.owner = {.cluster = f->map->cluster, .node = 1}};
-    dkv_err err = journal->ops->list(journal, &names);
+    const struct map_node *named = map_node_named(f->map, from->name);
+    struct segment_header header = {
+        .owner = {.cluster = f->map->cluster, .node = named == NULL ? 1 : named->id}};
+    dkv_err err = from->journal->ops->list(from->journal, &names);
     if (err == DKV_OK) {
-        err = buf_ok(&names) ? found_read_headers(journal, &names, &header) : DKV_NO_MEMORY;
+        err = buf_ok(&names) ? found_read_headers(from->journal, &names, &header) : DKV_NO_MEMORY;
     }
     buf_fini(&names);
-    if (err != DKV_OK && !(found_means_damage(err) && f->map->node_count == 1)) {
-        buf_put_text(why, err == DKV_NOT_FOUND ? "its journal is empty"
-                                               : "no segment of its journal tells which node this is");
+    f->headless = found_means_damage(err) && (from->name.len > 0 || f->map->node_count == 1);
+    if (err != DKV_OK && !f->headless) {
+        buf_put_text(why, found_means_damage(err)
+                              ? "no segment of its journal tells which node this is (say it: NAME=DIR)"
+                              : "its journal cannot be read");
         return err;
     }
     f->cluster = header.owner.cluster;
@@ -479,6 +483,10 @@ static dkv_err found_read_owner(struct found *f, struct disk *journal, struct bu
     if (f->map->cluster != f->cluster || map_node(f->map, f->node) == NULL) {
         buf_put_text(why, "its journal and its file map are of different clusters");
         return DKV_CORRUPT;
+    }
+    if (from->name.len > 0 && named != map_node(f->map, f->node)) {
+        buf_put_text(why, named == NULL ? "its cluster has no node of that name" : "it is another node's");
+        return DKV_CONFIG;
     }
     return DKV_OK;
 }
@@ -500,7 +508,7 @@ dkv_err found_read(const struct found_source *from, struct found *out, struct bu
     *out = (struct found){0};
     dkv_err err = found_read_map(out, from->files, why);
     if (err == DKV_OK) {
-        err = found_read_owner(out, from->journal, why);
+        err = found_read_owner(out, from, why);
     }
     if (err == DKV_OK) {
         err = found_read_journal(out, from->journal, why);

@@ -48,6 +48,7 @@ struct found {
     uint32_t node;
     uint32_t life; /* in which the node votes with this directory; 0: it never began to */
     uint8_t incarnation[INCARNATION_BYTES];
+    bool headless;            /* no segment tells whose it is: its incarnation is not known */
     bool overtaken;           /* a snapshot's file is newer than the journal, which may be an older copy */
     bool lacks_snapshot;      /* a file that the journal names cannot be used, so the node does not start */
     struct buf damage;        /* owned; what is wrong with the journal, in one line; empty: nothing */
@@ -59,12 +60,14 @@ struct found {
 struct found_source {
     struct disk *journal; /* borrowed: the folder journal */
     struct disk *files;   /* borrowed: the folder snapshots, with the file map */
+    struct slice name;    /* borrowed: of the node that it is said to be of; empty: it has to tell */
 };
 
 /* A damaged journal is no error, nor is a snapshot's file that cannot be used: damage and usable say it.
- * DKV_NOT_FOUND: no map, or no journal to tell which of its nodes this is; DKV_CORRUPT: the map is damaged or
- * of another cluster, or no segment's header tells the node; DKV_UNSUPPORTED: of a newer version; DKV_LOCKED:
- * the segments have several owners; DKV_IO; DKV_NO_MEMORY. why says it in one line. Finish it in any case. */
+ * DKV_NOT_FOUND: no map, or no journal and no name to tell which of its nodes this is; DKV_CORRUPT: the map
+ * is damaged or of another cluster, or no segment's header and no name tells the node; DKV_CONFIG: the name
+ * is wrong; DKV_UNSUPPORTED: of a newer version; DKV_LOCKED: the segments have several owners; DKV_IO;
+ * DKV_NO_MEMORY. why says it in one line. Finish it in any case. */
 dkv_err found_read(const struct found_source *from, struct found *out, struct buf *why) MUST_CHECK;
 
 static inline bool found_is_damaged(const struct found *f)

@@ -117,12 +117,13 @@ static void plan_weigh(const struct plan *p, struct plan_shard *s)
     s->loss = elected ? PLAN_NONE : PLAN_UNKNOWN;
 }
 
-/* One that has lost the note of its life has to be the directory of the present one. */
+/* One that has lost the note of its life has to be the directory of the present one; one that has lost all
+ * its headers is taken for it. */
 static bool plan_is_stranger(const struct plan *p, const struct found *to, const struct found *f)
 {
     uint32_t life = f->life == 0 && found_is_damaged(f) ? plan_life(p->map, f->node) : f->life;
     const struct found_peer *known = f->node <= to->map->node_count ? &to->peers[f->node - 1] : NULL;
-    return known != NULL && life != 0 && known->life == life &&
+    return known != NULL && !f->headless && life != 0 && known->life == life &&
            memcmp(known->incarnation, f->incarnation, sizeof f->incarnation) != 0;
 }
 

@@ -50,6 +50,7 @@ integration_tests = \
 	test/integration/metrics.sh \
 	test/integration/no-quorum.sh \
 	test/integration/one-node.sh \
+	test/integration/only-replicas.sh \
 	test/integration/paused-leader.sh \
 	test/integration/put-get-delete.sh \
 	test/integration/recover-apply.sh \

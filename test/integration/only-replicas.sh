@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# Each of two nodes has the only replica of its shards. Whoever does what a node says about its damaged files gets back all
+# that they still have.
+source "$(dirname "$0")/../lib/cluster.sh"
+NODES=2 REPLICAS=1 SHARDS=2
+cluster_init "$@"
+cluster_start
+
+expect_out OK ctl put "${KEY_OF[1]}" one
+expect_out OK ctl put "${KEY_OF[2]}" two
+expect 0 ctl snapshot
+wait_until 10 "a snapshot at n2" grep -q 'event=snapshot_taken shard=2' "$DIR/n2.log"
+
+has_all() {
+    cluster_wait_ready
+    expect_out one ctl get "${KEY_OF[1]}"
+    expect_out two ctl get "${KEY_OF[2]}"
+}
+
+refuses_with() { # WORDS
+    node_start n2
+    node_wait n2 20
+    [[ $EXIT_CODE == 4 && $(tail -n 1 "$DIR/n2.log") == *"$1"* ]] || fail "exit code $EXIT_CODE: $(tail -n 2 "$DIR/n2.log")"
+}
+
+say "a damaged map is removed, and nothing is lost"
+node_stop n2
+echo rubbish >"$DIR/n2/snapshots/map"
+refuses_with 'if no other node has its data, remove that file'
+rm "$DIR/n2/snapshots/map"
+node_start n2
+has_all
+
+say "without its journal the directory is to be kept, and recover asks whose it is"
+node_stop n2
+rm -r "$DIR/n2/journal"
+refuses_with 'move the directory away, and bring the node back with: dkvctl member replace n2; if no other node'
+expect 2 ctl member replace n2
+[[ $ERR == *'see dkvctl recover'* ]] || fail "it says: $ERR"
+node_stop n1
+expect 3 ctl recover --plan "$DIR/n1" "$DIR/n2"
+[[ $ERR == *'NAME=DIR'* ]] || fail "it says: $ERR"
+expect 2 ctl recover --plan "$DIR/n1" "n3=$DIR/n2"
+expect 2 ctl recover --plan "$DIR/n1" "n1=$DIR/n2"
+expect 2 ctl recover --plan "n2=$DIR/n1"
+
+say "told that, it saves the snapshots, and says that later writes may be lost"
+expect 9 ctl recover --plan "n1=$DIR/n1" "n2=$DIR/n2"
+[[ $ERR == *'1 of 2 shards may lose'* && $ERR != *'ALL KEYS'* ]] || fail "it says: $ERR"
+expect 0 ctl recover --apply --yes "$DIR/n1" "n2=$DIR/n2"
+read -r -a flags < <(grep -- --initial-cluster <<<"$OUT")
+for name in n1 n2; do
+    node_start "$name" --data-dir "$DIR/$name.recovered" "${flags[@]}"
+done
+has_all
