@@ -257,6 +257,9 @@ void seen_take(struct ctl *ctl, const struct request *req, const struct reply *r
     if (token_decode(rep->token, &token) != DKV_OK) {
         token = (struct token){.now = true}; /* what it says may be anything */
     }
+    if (token_is_foreign(&s->token, token.cluster)) {
+        out_error("the session was of another cluster: it begins anew, and forgets what it has seen there");
+    }
     token_take(&s->token, &token);
     s->fresh = true;
     token_fini(&token);

@@ -40,6 +40,13 @@ for i in {1..6}; do
     expect_out "cause $i" ctl_at "n$((i % 3 + 1))" --session "$DIR/reader" -c session get "$key"
 done
 
+say "a session of another cluster begins anew, and that is told once"
+sed -E 's/^(....)B/\1C/; t; s/^(....)./\1B/' "$session" >"$DIR/foreign" # these bits are of the cluster's id
+expect 0 ctl --session "$DIR/foreign" get "$key"
+[[ $ERR == *'of another cluster'* ]] || fail "said '$ERR'"
+expect 0 ctl --session "$DIR/foreign" get "$key"
+[[ $ERR == '' ]] || fail "said '$ERR'"
+
 say "commands of one run are one session"
 expect_out $'OK\nfrom a pipe' eval 'printf "put %s \"from a pipe\"\nget %s\n" "$key" "$key" | ctl -c session'
 
