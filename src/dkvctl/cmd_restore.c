@@ -5,9 +5,9 @@
  *   2. the cluster has no key, or it was said what becomes of those it has;
  *   3. the file is read again, and each key is put, many at a time; an answer makes room for the next.
  *
- * What can go wrong: the file is damaged: then nothing was written. A put fails: no further one is sent, what
- * is in flight is waited for, and the last words tell how far it came. Doing it again does no harm: the same
- * keys get the same values, and with --if-absent none that was stored is touched. */
+ * What can go wrong: the file is damaged: then nothing was written. A put fails: no further one is sent but
+ * with --keep-going, what is in flight is waited for, and the last words tell how far it came. Doing it again
+ * does no harm: the same keys get the same values, and with --if-absent none that was stored is touched. */
 #include "base/limits.h"
 #include "base/mem.h"
 #include "dkvctl/backup_file.h"
@@ -131,17 +131,22 @@ static bool restore_send(struct restore *r, struct restore_slot *slot, const str
     return true;
 }
 
+static bool restore_goes_on(const struct restore *r)
+{
+    return r->code == 0 || r->ctl->keep_going;
+}
+
 /* A key of the backup. DKV_CANCELED: none is wanted any more. */
 static dkv_err restore_on_key(void *ctx, const struct archive_key *key)
 {
     struct restore *r = ctx;
     struct restore_slot *slot = restore_find_slot(r, key->key.len + key->value.len);
-    while (r->code == 0 && slot == NULL) {
+    while (restore_goes_on(r) && slot == NULL) {
         uv_run(session_loop(r->ctl), UV_RUN_ONCE);
         slot = restore_find_slot(r, key->key.len + key->value.len);
     }
     progress_show(&r->progress, r->stored + r->kept, r->stored + r->kept, session_now_us());
-    if (r->code != 0 || slot == NULL) {
+    if (!restore_goes_on(r) || slot == NULL) {
         return DKV_CANCELED;
     }
     return restore_send(r, slot, key) ? DKV_OK : DKV_NO_MEMORY;
@@ -150,9 +155,11 @@ static dkv_err restore_on_key(void *ctx, const struct archive_key *key)
 static void restore_tell_stop(const struct restore *r)
 {
     out_error("restore: stopped: of %" PRIu64 " keys %" PRIu64 " are there, %" PRIu64 " not applied, %" PRIu64
-              " of unknown outcome, the others were not sent; the same %s",
+              " of unknown outcome%s; the same %s%s",
               r->keys, r->stored + r->kept, r->failed, r->unknown,
-              r->overwrite ? "again replaces all" : "with --if-absent goes on");
+              r->sent < r->keys ? ", the others were not sent" : "",
+              r->overwrite ? "again replaces all" : "with --if-absent goes on",
+              restore_goes_on(r) ? "" : ", and --keep-going gets past keys that fail");
 }
 
 /* Called at Ctrl-C: tell how far it came. What is in flight may be stored yet. */

@@ -32,7 +32,7 @@ static size_t ctl_global_switches(struct ctl *ctl, struct arg *rows)
         {.name = "no-color", .kind = ARG_SWITCH, .help = "no colors in tables", .on = &ctl->no_color},
         {.name = "keep-going",
          .kind = ARG_SWITCH,
-         .help = "commands from stdin, lines of import: do not stop at a failure",
+         .help = "commands from stdin, import, restore: do not stop at a failure",
          .on = &ctl->keep_going},
         {.name = "version",
          .kind = ARG_SWITCH,

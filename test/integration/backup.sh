@@ -126,6 +126,10 @@ expect_out 0 ctl scan --count
 say "what stops it is told, and the same goes on later"
 expect 8 ctl restore "$DIR/cold"
 [[ $ERR == *'restore: stopped: of '*'--if-absent goes on'* ]] || fail "said $ERR"
+expect 8 ctl -t 60s --keep-going restore --if-absent "$DIR/cold"
+[[ $ERR != *'not sent'* ]] || fail "said $(tail -n 1 <<<"$ERR")"
+refused=$(grep -c '^dkvctl: restore: "' <<<"$ERR")
+expect_out $(($(wc -l <"$DIR/before") - refused)) ctl -t 60s scan --count
 
 say "so is Ctrl-C"
 node_signal STOP n1
