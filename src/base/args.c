@@ -194,6 +194,10 @@ static dkv_err args_take_value(struct args_walk *w, const struct arg *row, const
         buf_printf(w->why, "--%s: needs a value, %s", row->name, args_allowed(row->kind));
         return DKV_CONFIG;
     }
+    if (row->once && *row->text != NULL) {
+        buf_printf(w->why, "--%s: comes twice; allowed is once", row->name);
+        return DKV_CONFIG;
+    }
     return args_take(w, row, &origin, glued != NULL ? glued : w->in->argv[w->next++]);
 }
 

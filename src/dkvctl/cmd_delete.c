@@ -152,6 +152,7 @@ int cmd_delete(struct ctl *ctl, int argc, char **argv)
          .value = "P",
          .help = "all keys that begin so, batch by batch; not at one moment",
          .text = &d.prefix,
+         .once = true,
          .no_env = true},
         {.name = "yes",
          .kind = ARG_SWITCH,

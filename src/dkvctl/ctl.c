@@ -332,6 +332,9 @@ int ctl_parse(struct ctl *ctl, const struct arg *rows, size_t n, struct arg_inpu
     if (ctl->help) {
         return ctl_print_command_help(ctl, rows, n);
     }
+    if (ctl->version && ctl->command->run != cmd_version) { /* else a number behind it is an operand */
+        return ctl_usage_error(ctl, "--version goes with no command; as a condition it is --if-version");
+    }
     if (ctl->batch != NULL && ctl->endpoints_text != ctl->batch->endpoints_text) {
         return ctl_usage_error(ctl, "--endpoints cannot change within one run");
     }

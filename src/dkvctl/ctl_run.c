@@ -227,11 +227,11 @@ int ctl_run(struct ctl *ctl, const struct arg_input *in)
 {
     char name[] = "version";
     char *version[] = {name, name, NULL};
-    if (ctl->version) {
-        return ctl_run_named(ctl, 2, version);
-    }
     if (in->operands > 0) {
         return ctl_run_named(ctl, in->operands + 1, in->argv);
+    }
+    if (ctl->version) {
+        return ctl_run_named(ctl, 2, version);
     }
     if (ctl->help) {
         ctl_print_help(ctl, NULL);

@@ -203,6 +203,14 @@ expect 0 ctl scan many- --keys-only --limit 3
 said "--cursor"
 expect 2 ctl scan many- --cursor '?'
 
+say "a flag that would be passed over is refused, and nothing is done"
+expect 2 ctl delete many-0001 --version many-0002
+said "--if-version"
+expect 2 ctl --version put many-0001 5
+expect 2 ctl delete --prefix other- --prefix many- --yes
+expect 2 ctl watch --prefix other- --prefix many-
+expect_out "$(wc -l <"$DIR/keys")" ctl scan many- --count
+
 say "delete --prefix goes over all shards in batches and needs --yes"
 expect 2 ctl delete --prefix many-
 expect_out 1300 ctl scan many- --count
