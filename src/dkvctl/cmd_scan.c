@@ -5,6 +5,7 @@
 #include "dkvctl/pages.h"
 #include "dkvctl/progress.h"
 #include "dkvctl/session.h"
+#include "proto/scan_cursor.h"
 #include "proto/value.h"
 
 #include <inttypes.h>
@@ -114,7 +115,7 @@ static int scan_one_page(struct ctl *ctl, struct scan *s)
 static void scan_print_cursor(const struct ctl *ctl, const struct scan *s)
 {
     struct buf text = {0};
-    text_put_base64(buf_slice(&s->pages.next), &text);
+    scan_cursor_format(s->pages.prefix, s->pages.reverse, buf_slice(&s->pages.next), &text);
     if (ctl->output == OUTPUT_JSON && !s->count) {
         out_printf(",\"cursor\":\"%s\"", buf_text(&text));
     } else {
@@ -181,8 +182,8 @@ static int scan_take_range(struct ctl *ctl, struct scan *s)
     const char *first = p->reverse ? s->to : s->from;
     const char *last = p->reverse ? s->from : s->to;
     if (s->cursor != NULL && s->cursor[0] != '\0' &&
-        text_parse_base64(slice_str(s->cursor), &s->place) != DKV_OK) {
-        return ctl_usage_error(ctl, "--cursor is none that a scan printed");
+        scan_cursor_parse(p->prefix, p->reverse, slice_str(s->cursor), &s->place) != DKV_OK) {
+        return ctl_usage_error(ctl, "--cursor is none that a scan of this prefix and direction printed");
     }
     p->from = s->place.len > 0 ? buf_slice(&s->place) : slice_str(first != NULL ? first : "");
     s->stop = slice_str(last != NULL ? last : "");

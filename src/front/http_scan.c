@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "proto/json_text.h"
 #include "proto/pack.h"
-#include "proto/token.h"
+#include "proto/scan_cursor.h"
 #include "proto/value.h"
 
 #include <inttypes.h>
@@ -49,7 +49,7 @@ static void http_on_page(struct http_call *c, const struct reply *reply)
     buf_put_u8(&body, ']');
     if (pack_get_bytes(pack_find(page, "next"), &next) && next.len > 0) {
         buf_put_text(&body, ",\"cursor\":\"");
-        token_format(next, &body);
+        scan_cursor_format(c->call.request.key, c->call.request.reverse, next, &body);
         buf_put_u8(&body, '"');
     }
     buf_put_u8(&body, '}');
@@ -60,17 +60,18 @@ static void http_on_page(struct http_call *c, const struct reply *reply)
 /* A cursor is where the next page begins, as opaque text. */
 static bool http_take_cursor(struct http_call *c)
 {
+    struct request *q = &c->call.request;
     if (!http_has(c, PARAM_CURSOR)) {
         return true;
     }
     if (http_has(c, PARAM_FROM)) {
         return http_refuse(c, "\"query\",\"cursor\"", "It takes the place of from", "value_error");
     }
-    if (token_parse(c->target.params[PARAM_CURSOR], &c->value) != DKV_OK || c->value.len > KEY_BYTES_MAX) {
+    if (scan_cursor_parse(q->key, q->reverse, c->target.params[PARAM_CURSOR], &c->value) != DKV_OK) {
         return http_refuse(c, "\"query\",\"cursor\"", "Input should be what the last page said",
                            "value_error");
     }
-    c->call.request.from = buf_slice(&c->value);
+    q->from = buf_slice(&c->value);
     return true;
 }
 

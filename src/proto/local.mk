@@ -14,6 +14,7 @@ libproto_a_SOURCES = \
 	src/proto/pack.c src/proto/pack.h \
 	src/proto/request.c src/proto/request.h \
 	src/proto/resp.c src/proto/resp.h \
+	src/proto/scan_cursor.c src/proto/scan_cursor.h \
 	src/proto/shard_view.c src/proto/shard_view.h \
 	src/proto/token.c src/proto/token.h \
 	src/proto/txn.c src/proto/txn.h \

@@ -201,7 +201,16 @@ walk() { # FLAG...
 [[ $(walk --to many-0900 --reverse) == "$(sed '900,$d' "$DIR/keys" | tac)" ]] || fail "a cursor does not take the place of --to"
 expect 0 ctl scan many- --keys-only --limit 3
 said "--cursor"
+place=${ERR##* }
 expect 2 ctl scan many- --cursor '?'
+expect 2 ctl scan --cursor null
+expect 2 ctl scan other- --cursor "$place"
+expect 2 ctl scan many- --reverse --cursor "$place"
+longest=$(printf 'longest-%04087d' 0)
+for last in 1 2; do expect_out OK ctl put "$longest$last" ''; done
+expect 0 ctl scan longest- --keys-only --limit 1
+expect_out "${longest}2" ctl scan longest- --keys-only --cursor "${ERR##* }"
+expect_out 2 ctl delete "${longest}1" "${longest}2"
 
 say "a flag that would be passed over is refused, and nothing is done"
 expect 2 ctl delete many-0001 --version many-0002

@@ -343,7 +343,7 @@ static const struct {
     {"GET /v1/scan?limit=18446744073709551616\n" HOST "\n", "422 *"},
     {"GET /v1/scan?reverse=perhaps\n" HOST "\n", "422 *"},
     {"GET /v1/scan?cursor=a\n" HOST "\n", "422 *"},
-    {"GET /v1/scan?cursor=YQ&from=a\n" HOST "\n", "422 *"},
+    {"GET /v1/scan?cursor=YQ.d659e7ba&from=a\n" HOST "\n", "422 *"},
     {"POST /v1/txn\n" HOST "\n{\"then\":[{\"op\":\"get\"}]}",
      "422 {\"detail\":[{\"loc\":[\"body\",\"then\",0,\"key\"],*"},
     {"POST /v1/leader\n" HOST "\n{}", "422 *"},
@@ -373,6 +373,11 @@ START_TEST(a_scan_goes_on_from_its_cursor)
     web_fini(&a);
     snprintf(request, sizeof request, "GET /v1/scan?prefix=s-&cursor=%s\n" HOST "\n", cursor);
     check(3, request, "200 {\"items\":[{\"key\":\"s-c\",\"value\":\"3\",\"id\":*,\"version\":1}]}");
+    snprintf(request, sizeof request, "GET /v1/scan?prefix=t-&cursor=%s\n" HOST "\n", cursor);
+    check(3, request, "422 *");
+    snprintf(request, sizeof request, "GET /v1/scan?prefix=s-&reverse&cursor=%s\n" HOST "\n", cursor);
+    check(3, request, "422 *");
+    check(3, "GET /v1/scan?cursor=null\n" HOST "\n", "422 *");
     check(3, "GET /v1/scan?prefix=s-&to=s-c&reverse&keys_only\n" HOST "\n",
           "200 {\"items\":[{\"key\":\"s-c\"}]}");
 }
