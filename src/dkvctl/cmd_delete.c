@@ -18,6 +18,7 @@ struct delete
     bool must_exist;
     bool yes;
     const char *prefix; /* NULL: single keys */
+    const char *fence;  /* NULL: none */
     struct data_terms terms;
     uint64_t gone;
     struct slice missing; /* the first key that was not there; empty: none */
@@ -58,6 +59,7 @@ static int delete_keys(struct ctl *ctl, struct delete *d, int n, char **keys)
     struct request req = {.op = OP_DELETE};
     int code = data_check_keys(ctl, n, keys);
     code = code == CTL_GO ? data_terms_take(ctl, &d->terms, &req) : code;
+    code = code == CTL_GO ? data_fence_take(ctl, d->fence, &req) : code;
     if (code != CTL_GO) {
         return code;
     }
@@ -124,8 +126,8 @@ static int delete_prefix(struct ctl *ctl, struct delete *d, int operands)
     struct map *map = NULL;
     struct reply rep;
     bool has_terms = d->terms.if_id != UINT64_MAX || d->terms.if_version != UINT64_MAX;
-    if (operands > 0 || has_terms || d->must_exist) {
-        return ctl_usage_error(ctl, "--prefix takes no keys and no conditions");
+    if (operands > 0 || has_terms || d->must_exist || d->fence != NULL) {
+        return ctl_usage_error(ctl, "--prefix takes no keys, no conditions and no fence");
     }
     if (d->prefix[0] == '\0') { /* more likely a variable that is not set */
         return ctl_usage_error(ctl, "--prefix is empty, which would be every key");
@@ -142,7 +144,7 @@ static int delete_prefix(struct ctl *ctl, struct delete *d, int operands)
 int cmd_delete(struct ctl *ctl, int argc, char **argv)
 {
     struct delete d = {.terms = DATA_TERMS_NONE};
-    struct arg rows[3 + DATA_TERMS_ROWS] = {
+    struct arg rows[4 + DATA_TERMS_ROWS] = {
         {.name = "must-exist",
          .kind = ARG_SWITCH,
          .help = "exit 3 when a key was not there",
@@ -159,8 +161,9 @@ int cmd_delete(struct ctl *ctl, int argc, char **argv)
          .help = "with --prefix: it is meant",
          .on = &d.yes,
          .no_env = true},
+        data_fence_row(&d.fence),
     };
-    data_terms_rows(&d.terms, rows + 3);
+    data_terms_rows(&d.terms, rows + 4);
     struct arg_input in = {.argc = argc, .argv = argv};
     int code = ctl_parse(ctl, rows, sizeof rows / sizeof rows[0], &in);
     if (code != CTL_GO) {

@@ -27,8 +27,12 @@ int cmd_incr(struct ctl *ctl, int argc, char **argv)
 {
     struct request req = {.op = OP_INCR, .delta = 1};
     struct reply rep;
+    const char *fence = NULL;
+    const struct arg row = data_fence_row(&fence);
     struct arg_input in = {.argc = argc, .argv = argv};
-    int code = ctl_parse_operands(ctl, &in, 1, 2);
+    int code = ctl_parse(ctl, &row, 1, &in);
+    code = code == CTL_GO ? ctl_count_operands(ctl, &in, 1, 2) : code;
+    code = code == CTL_GO ? data_fence_take(ctl, fence, &req) : code;
     if (code != CTL_GO) {
         return code;
     }
@@ -40,7 +44,7 @@ int cmd_incr(struct ctl *ctl, int argc, char **argv)
     }
     req.key = slice_str(argv[1]);
     if (session_call(ctl, &req, &rep) != DKV_OK) {
-        return out_failed("incr", &rep);
+        return data_failed("incr", &rep);
     }
     incr_print(ctl, &rep);
     return 0;
@@ -52,6 +56,7 @@ int cmd_touch(struct ctl *ctl, int argc, char **argv)
 {
     uint64_t ttl_ms = UINT64_MAX;
     bool persist = false;
+    const char *fence = NULL;
     struct request req = {.op = OP_TOUCH};
     struct reply rep;
     const struct arg rows[] = {
@@ -61,9 +66,11 @@ int cmd_touch(struct ctl *ctl, int argc, char **argv)
          .help = "it lives for at least so long from now on",
          .number = &ttl_ms},
         {.name = "persist", .kind = ARG_SWITCH, .help = "it lives for ever", .on = &persist},
+        data_fence_row(&fence),
     };
     struct arg_input in = {.argc = argc, .argv = argv};
     int code = ctl_parse(ctl, rows, sizeof rows / sizeof rows[0], &in);
+    code = code == CTL_GO ? data_fence_take(ctl, fence, &req) : code;
     if (code != CTL_GO) {
         return code;
     }
@@ -83,7 +90,7 @@ int cmd_touch(struct ctl *ctl, int argc, char **argv)
         return data_print_missing(ctl, req.key, false);
     }
     if (err != DKV_OK) {
-        return out_failed("touch", &rep);
+        return data_failed("touch", &rep);
     }
     data_print_ok(ctl, &rep);
     return 0;

@@ -18,18 +18,6 @@ struct put {
     const char *fence; /* NULL: not given */
 };
 
-/* NAME:TOKEN; the name may have colons of its own. */
-static int put_take_fence(struct ctl *ctl, const char *text, struct request *req)
-{
-    const char *colon = strrchr(text, ':');
-    if (colon == NULL || colon == text || text_parse_u64(slice_str(colon + 1), &req->number) != DKV_OK ||
-        req->number == 0) {
-        return ctl_usage_error(ctl, "--fence is NAME:TOKEN, as a lock's holder has them");
-    }
-    req->fence = slice_of(text, (size_t)(colon - text));
-    return CTL_GO;
-}
-
 static int put_take_flags(struct ctl *ctl, const struct put *p, struct request *req)
 {
     int code = data_terms_take(ctl, &p->terms, req);
@@ -40,9 +28,6 @@ static int put_take_flags(struct ctl *ctl, const struct put *p, struct request *
         code = p->ttl_ms == UINT64_MAX ? CTL_GO
                                        : ctl_usage_error(ctl, "--ttl and --keep-ttl exclude each other");
         req->ttl_ms = TTL_KEEP;
-    }
-    if (code == CTL_GO && p->fence != NULL) {
-        code = put_take_fence(ctl, p->fence, req);
     }
     req->want_previous = p->want_previous;
     return code;
@@ -80,7 +65,8 @@ static int put_take_key(struct ctl *ctl, const struct arg_input *in, struct requ
 static int put_send(struct ctl *ctl, const struct arg_input *in, struct put *p, struct request *req)
 {
     struct reply rep = {0};
-    int code = data_value_read(ctl, &p->value, in->operands == 2 ? in->argv[2] : NULL);
+    int code = data_fence_take(ctl, p->fence, req);
+    code = code == CTL_GO ? data_value_read(ctl, &p->value, in->operands == 2 ? in->argv[2] : NULL) : code;
     if (code == CTL_GO) {
         req->op = OP_PUT;
         req->value = buf_slice(&p->value.bytes);
@@ -110,11 +96,7 @@ static size_t put_rows(struct put *p, struct arg *rows)
          .help = "only if there is no such key",
          .on = &p->terms.if_absent},
         {.name = "prev", .kind = ARG_SWITCH, .help = "also print the value before", .on = &p->want_previous},
-        {.name = "fence",
-         .kind = ARG_TEXT,
-         .value = "NAME:TOKEN",
-         .help = "only while that lock is held with that token",
-         .text = &p->fence},
+        data_fence_row(&p->fence),
     };
     size_t n = sizeof own / sizeof own[0];
     memcpy(rows, own, sizeof own);
@@ -155,7 +137,7 @@ int cmd_cas(struct ctl *ctl, int argc, char **argv)
     struct request req = {0};
     uint64_t id = UINT64_MAX;
     uint64_t version = UINT64_MAX;
-    struct arg rows[2 + DATA_VALUE_ROWS] = {
+    struct arg rows[3 + DATA_VALUE_ROWS] = {
         {.name = "version",
          .kind = ARG_U64,
          .value = "N",
@@ -163,8 +145,9 @@ int cmd_cas(struct ctl *ctl, int argc, char **argv)
          .number = &version,
          .no_env = true},
         {.name = "id", .kind = ARG_U64, .value = "ID", .help = "its last change has this id", .number = &id},
+        data_fence_row(&p.fence),
     };
-    data_value_rows(&p.value, rows + 2);
+    data_value_rows(&p.value, rows + 3);
     struct arg_input in = {.argc = argc, .argv = argv};
     int code = ctl_parse(ctl, rows, sizeof rows / sizeof rows[0], &in);
     code = code == CTL_GO ? put_take_key(ctl, &in, &req) : code;

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "dkvctl/backup_file.h"
 #include "dkvctl/ctl.h"
+#include "dkvctl/data.h"
 #include "dkvctl/output.h"
 #include "dkvctl/progress.h"
 #include "dkvctl/seen.h"
@@ -297,6 +298,7 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
     struct arg_input in = {.argc = argc, .argv = argv};
     int code = ctl_parse(ctl, rows, 2, &in);
     code = code == CTL_GO ? ctl_count_operands(ctl, &in, 1, 1) : code;
+    code = code == CTL_GO ? data_fence_refuse(ctl) : code;
     if (code == CTL_GO && r->if_absent && r->overwrite) {
         code = ctl_usage_error(ctl, "--if-absent or --overwrite, not both");
     }

@@ -150,6 +150,7 @@ int cmd_txn(struct ctl *ctl, int argc, char **argv)
     struct arg_input in = {.argc = argc, .argv = argv};
     const char *path = NULL;
     int code = ctl_parse_operands(ctl, &in, 0, 1);
+    code = code == CTL_GO ? data_fence_refuse(ctl) : code;
     code = code == CTL_GO ? data_take_source(ctl, &in, "the transaction comes", &path) : code;
     return code == CTL_GO ? txn_run(ctl, path) : code;
 }

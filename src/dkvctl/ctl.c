@@ -9,7 +9,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define CTL_ENV           "DKVCTL_"
 #define CTL_STRANGERS_MAX 16
 
 static size_t ctl_global_switches(struct ctl *ctl, struct arg *rows)

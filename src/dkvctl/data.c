@@ -7,6 +7,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -157,6 +159,37 @@ int data_terms_take(struct ctl *ctl, const struct data_terms *t, struct request 
         req->condition_number = t->if_version;
     }
     return CTL_GO;
+}
+
+struct arg data_fence_row(const char **text)
+{
+    return (struct arg){.name = "fence",
+                        .kind = ARG_TEXT,
+                        .value = "NAME:TOKEN",
+                        .help = "only while that lock is held with that token",
+                        .text = text};
+}
+
+/* The name may have colons of its own. */
+int data_fence_take(struct ctl *ctl, const char *text, struct request *req)
+{
+    if (text == NULL) {
+        return CTL_GO;
+    }
+    const char *colon = strrchr(text, ':');
+    if (colon == NULL || colon == text || text_parse_u64(slice_str(colon + 1), &req->number) != DKV_OK ||
+        req->number == 0) {
+        return ctl_usage_error(ctl, "--fence is NAME:TOKEN, as a lock's holder has them");
+    }
+    req->fence = slice_of(text, (size_t)(colon - text));
+    return CTL_GO;
+}
+
+int data_fence_refuse(struct ctl *ctl)
+{
+    return getenv(CTL_ENV "FENCE") == NULL
+               ? CTL_GO
+               : ctl_usage_error(ctl, "it takes no fence, and DKVCTL_FENCE is set");
 }
 
 int data_ttl_take(struct ctl *ctl, uint64_t given_ms, struct request *req)

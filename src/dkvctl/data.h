@@ -53,6 +53,14 @@ void data_terms_rows(struct data_terms *t, struct arg *rows);
 /* Put them into req. Returns CTL_GO, or says that they exclude each other and returns the exit code. */
 int data_terms_take(struct ctl *ctl, const struct data_terms *t, struct request *req);
 
+/* The row of --fence, for writes of one key; and its text, if it is not NULL, into req, which borrows it.
+ * Returns CTL_GO, or says what is wrong and returns the exit code. */
+struct arg data_fence_row(const char **text);
+int data_fence_take(struct ctl *ctl, const char *text, struct request *req);
+
+/* For all other writes: CTL_GO unless the environment asks for a fence, which they would pass over. */
+int data_fence_refuse(struct ctl *ctl);
+
 /* A flag's time to live, as ARG_DURATION left it. Returns CTL_GO, or says what is allowed and returns the
  * exit code. */
 int data_ttl_take(struct ctl *ctl, uint64_t given_ms, struct request *req);

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "dkvctl/ctl.h"
+#include "dkvctl/data.h"
 #include "dkvctl/import_internal.h"
 #include "dkvctl/output.h"
 
@@ -257,11 +258,14 @@ static struct import *import_new(struct ctl *ctl, const struct import_plan *plan
 int import_file(struct ctl *ctl, const struct import_plan *plan, struct import_report *out)
 {
     *out = (struct import_report){0};
+    int code = data_fence_refuse(ctl);
+    if (code != CTL_GO) {
+        return code;
+    }
     int fd = input_open(plan->path);
     if (fd < 0) {
         return 1;
     }
-    int code = CTL_GO;
     struct import *m = import_new(ctl, plan, out);
     if (m == NULL || session_client(ctl) == NULL) {
         code = out_no_memory();

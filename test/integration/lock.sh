@@ -101,6 +101,15 @@ expect_out inner ctl lock outer -- "$BIN/dkvctl" -e "$ENDPOINTS" lock inner -- s
 ctl lock "$lock" --ttl 10s -- sh -c "'$BIN/dkvctl' -e '$ENDPOINTS' put --fence '$lock':\$DKV_FENCE '{x}key' new" >"$DIR/fenced" ||
     fail "the holder's own write failed"
 expect 4 ctl put --fence "$lock:$old" '{x}key' late
+for write in 'cas {x}new --version 0 late' 'incr {x}new' 'touch {x}key --ttl 1ms' 'delete {x}key'; do
+    DKVCTL_FENCE=$lock:$old expect 4 ctl <<<"$write"
+done
+expect_out 1 ctl lock "$lock" -- sh -c "'$BIN/dkvctl' -e '$ENDPOINTS' incr --fence '$lock':\$DKV_FENCE '{x}new'"
+for write in txn 'mput -' import 'restore /dev/null' 'delete --prefix {x} --yes'; do
+    read -r -a words <<<"$write"
+    DKVCTL_FENCE=$lock:$old expect 2 ctl "${words[@]}" </dev/null
+    [[ $ERR == *'no fence'* ]] || fail "$write said: $ERR"
+done
 expect_out new ctl get '{x}key'
 expect 2 ctl put --fence "$lock:$old" "$other" late
 [[ $ERR == *tag* ]] || fail "a fence of another shard was refused without the way out: $ERR"
