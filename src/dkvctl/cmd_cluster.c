@@ -214,7 +214,9 @@ static int up_prepare(struct up *u)
     int code = CTL_GO;
     dkv_err err = local_load(u->dir, &u->l, &why);
     if (err == DKV_OK && !up_agrees(u)) {
-        buf_put_text(&why, "has a cluster with other settings; they cannot change (see cluster.conf there)");
+        buf_put_text(&why,
+                     "has a cluster with other settings; only the flags for dkvd can change, in the lines "
+                     "flag= of cluster.conf there");
         err = DKV_CONFIG;
     } else if (err == DKV_NOT_FOUND) {
         buf_reset(&why);

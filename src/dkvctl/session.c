@@ -293,6 +293,9 @@ dkv_err session_call(struct ctl *ctl, const struct request *req, struct reply *r
     s->call.reply = s->reply;
     seen_take(ctl, &s->call.request, &s->reply);
     session_trace(ctl, &s->call, begun_us);
+    if (s->reply.repeated && s->call.attempts == 1 && ctl->request_id.sequence != 0) {
+        out_note(ctl, "a write with this --request-id was applied before: the answer is that one's");
+    }
     *rep = s->reply;
     return rep->err;
 }

@@ -14,6 +14,7 @@ say "at every node"
 for name in "${NAMES[@]}"; do
     expect_out 1 incr "$name" 1
 done
+[[ $ERR == *'was applied before'* ]] || fail "a repetition said '$ERR'"
 expect_out 2 incr n2 2
 
 say "after the death of the leader"
