@@ -192,7 +192,7 @@ static void client_lost(struct client_core *core, struct client_conn *conn, cons
     if (pool_is_home(core, conn)) {
         core->failures++;
         core->dial_at_ms = now_ms + client_backoff_ms(core, core->failures);
-        pool_leave_home(core);
+        pool_leave_home(core, now_ms);
     }
     if (!conn->has_greeted) {
         core->endpoints[conn->endpoint].node[0] = '\0'; /* it may have moved */
@@ -210,7 +210,7 @@ static void client_lost(struct client_core *core, struct client_conn *conn, cons
 static void client_leave_home(struct client_core *core, const struct client_conn *conn, uint64_t now_ms)
 {
     if (pool_is_home(core, conn)) {
-        pool_leave_home(core);
+        pool_leave_home(core, now_ms);
         core->dial_at_ms = now_ms;
     }
 }

@@ -84,7 +84,7 @@ struct client_endpoint {
     char node[NODE_NAME_MAX + 1]; /* who greeted there; empty: not known */
     unsigned failures;            /* connections that were never greeted */
     uint64_t shunned_ms;          /* not dialed before then, unless it is home */
-    bool was_home;                /* in this round */
+    uint64_t avoided_ms;          /* a timeout after it was left as home; 0: it never was */
 };
 
 struct client_core {
@@ -185,8 +185,9 @@ bool pool_is_overdue(const struct client_core *core, size_t endpoint);
 /* A new connection to an endpoint that has none. NULL: there are too many. */
 struct client_conn *pool_dial(struct client_core *core, size_t endpoint, uint64_t now_ms);
 
-/* Another endpoint is home from now on, if there is any: each once in a round, first those that are up. */
-void pool_leave_home(struct client_core *core);
+/* Another endpoint is home from now on, if there is any: the next that is up and not avoided, else the one
+ * that was left longest ago. So each has its turn. */
+void pool_leave_home(struct client_core *core, uint64_t now_ms);
 
 /* An endpoint that is not home was no good. */
 void pool_shun(struct client_core *core, const struct client_conn *conn, uint64_t now_ms);

@@ -8,8 +8,8 @@
  * call comes to nothing there: it is repeated at home; the map or a leader is out of date: whoever is asked
  * passes the call on, and its answer tells who leads now, and if there is a newer map; home is left for one
  * shard's trouble, and the next one is frozen: until that has greeted, new calls go where they can, and after
- * a moment the others, too; nodes that are cut off keep their connections and refuse all: so home goes round,
- * and none is home a second time before all were. */
+ * a moment the others, too; nodes that are cut off keep their connections and refuse all: so one that was
+ * left is not preferred for that. */
 #include "client/client_internal.h"
 
 #include "base/deadline.h"
@@ -109,33 +109,21 @@ bool pool_is_overdue(const struct client_core *core, size_t endpoint)
     return false;
 }
 
-/* Of those behind home that have not had their turn: the first that is up, else the first. Home: none. */
-static size_t pool_next_home(struct client_core *core)
+void pool_leave_home(struct client_core *core, uint64_t now_ms)
 {
-    size_t next = core->home;
+    size_t left = core->home;
+    core->endpoints[left].avoided_ms = now_ms + core->timeout_ms;
+    core->home = (left + 1) % core->endpoint_count;
     for (size_t i = 1; i < core->endpoint_count; i++) {
-        size_t endpoint = (core->home + i) % core->endpoint_count;
+        size_t endpoint = (left + i) % core->endpoint_count;
+        uint64_t avoided_ms = core->endpoints[endpoint].avoided_ms;
         const struct client_conn *conn = pool_at(core, endpoint);
-        if (core->endpoints[endpoint].was_home) {
-            continue;
+        if (conn != NULL && conn->state == CONN_UP && now_ms >= avoided_ms) {
+            core->home = endpoint;
+            return;
         }
-        if (conn != NULL && conn->state == CONN_UP) {
-            return endpoint;
-        }
-        next = next == core->home ? endpoint : next;
+        core->home = avoided_ms < core->endpoints[core->home].avoided_ms ? endpoint : core->home;
     }
-    return next;
-}
-
-void pool_leave_home(struct client_core *core)
-{
-    core->endpoints[core->home].was_home = true;
-    if (pool_next_home(core) == core->home) {
-        for (size_t i = 0; i < core->endpoint_count; i++) {
-            core->endpoints[i].was_home = false;
-        }
-    }
-    core->home = pool_next_home(core);
 }
 
 void pool_shun(struct client_core *core, const struct client_conn *conn, uint64_t now_ms)

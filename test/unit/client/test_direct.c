@@ -372,6 +372,26 @@ START_TEST(a_call_gets_past_a_node_that_refuses_it_and_another_that_is_no_good)
 }
 END_TEST
 
+START_TEST(so_it_does_wherever_home_has_been_before)
+{
+    struct town t;
+    town_init(&t, TOWN_NODES, 3);
+    for (unsigned step = 0; step < 20; step++) {
+        uint32_t well = 1 + (step + (uint32_t)_i * step * step) % TOWN_NODES;
+        for (uint32_t node = 1; node < TOWN_DOORS; node++) {
+            t.cut_off[node] = node != well;
+        }
+        struct probe p;
+        town_begin(&t, &p, &(struct request){.op = OP_PUT, .key = town_key(&t, 1)});
+        town_wait(&t, &p);
+        ck_assert_int_eq(p.err, DKV_OK);
+        ck_assert_uint_le(p.call.attempts, TOWN_DOORS); /* its leader, and each as home once */
+        t.rig.now_ms += RIG_TIMEOUT;
+    }
+    town_fini(&t);
+}
+END_TEST
+
 START_TEST(a_call_that_was_refused_does_not_wait_long_for_a_silent_home)
 {
     struct town t;
@@ -541,6 +561,7 @@ Suite *direct_suite(void)
     tcase_add_test(t, a_leader_that_cannot_be_reached_is_asked_by_way_of_home);
     tcase_add_test(t, a_node_that_refused_one_call_takes_others_while_the_next_home_is_silent);
     tcase_add_loop_test(t, a_call_gets_past_a_node_that_refuses_it_and_another_that_is_no_good, 0, 3);
+    tcase_add_loop_test(t, so_it_does_wherever_home_has_been_before, 0, 3);
     tcase_add_test(t, a_call_that_was_refused_does_not_wait_long_for_a_silent_home);
     tcase_add_test(t, when_home_breaks_a_connection_that_stands_is_home);
     tcase_add_test(t, a_newer_map_is_asked_for_but_not_all_the_time);
