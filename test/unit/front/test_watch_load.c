@@ -8,6 +8,8 @@
 #include "unit/front/suites.h"
 #include "unit/front/watcher.h"
 
+#include <stdio.h>
+
 /* So many like first, who has a cursor; all ask node 1, and have time. */
 static struct watcher *crowd_begin(const struct watcher *first, size_t n)
 {
@@ -206,6 +208,30 @@ START_TEST(a_watch_of_more_shards_than_a_cursor_holds_is_refused_for_good)
     watcher_init(&all, w, "k", true);
     ck_assert_int_eq(watcher_poll(&all, 1), DKV_BAD_REQUEST);
     watcher_fini(&all);
+    watcher_init(&all, w, "k{tag}", true); /* as it is advised */
+    ck_assert_int_eq(watcher_poll(&all, 1), DKV_OK);
+    watcher_fini(&all);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_prefix_sees_its_keys_whether_their_tag_is_settled_by_it_or_not)
+{
+    static const char *const prefixes[] = {"k{a}", "k{a", "k{}"};
+    struct world *w = running(3, 8);
+    struct watcher one;
+    watcher_init(&one, w, prefixes[_i], true);
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    for (unsigned i = 0; i < 10; i++) {
+        char key[16];
+        struct asked a;
+        snprintf(key, sizeof key, "%s%u}", prefixes[_i], i);
+        struct request p = put(key, "v");
+        ask(w, 1, &p, &a);
+        ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+        ck_assert_uint_eq(one.events, 1);
+    }
+    watcher_fini(&one);
     world_free(w);
 }
 END_TEST
@@ -220,6 +246,7 @@ Suite *watch_load_suite(void)
     tcase_add_test(t, an_event_wakes_all_who_want_it_and_nobody_else);
     tcase_add_loop_test(t, a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest, 0, 2);
     tcase_add_test(t, one_poll_reads_all_there_is_however_many_turns_it_takes);
+    tcase_add_loop_test(t, a_prefix_sees_its_keys_whether_their_tag_is_settled_by_it_or_not, 0, 3);
     tcase_add_test(t, a_cursor_that_lacks_a_shard_gets_its_place_and_is_told_that_it_missed_some);
     tcase_add_test(t, a_watch_of_more_shards_than_a_cursor_holds_is_refused_for_good);
     suite_add_tcase(s, t);
