@@ -495,7 +495,8 @@ static dkv_err found_read_map(struct found *f, struct disk *files, struct buf *w
 {
     dkv_err err = maps_peek(files, &f->map);
     if (err != DKV_OK) {
-        buf_put_text(why, "its file map cannot be used (if there is none, dkvd writes one when it starts)");
+        buf_put_text(why, "its file map cannot be used (that of another node does, or the one that dkvd "
+                          "writes into an empty directory with the same flags)");
         return err;
     }
     f->logs = mem_zalloc(f->map->shard_count, sizeof *f->logs);

@@ -15,7 +15,7 @@ static uint32_t plan_life(const struct map *map, uint32_t node)
 bool plan_is_current(const struct plan *p, size_t directory)
 {
     const struct found *f = &p->at[directory];
-    return f->life == 0 || f->life == plan_life(p->map, f->node);
+    return f->life == 0 || f->life >= plan_life(p->map, f->node); /* above: the map is an old one */
 }
 
 static const struct found_log *plan_log(const struct plan *p, uint32_t shard, size_t directory)
@@ -36,7 +36,7 @@ static enum plan_use plan_judge(const struct plan *p, uint32_t shard, size_t dir
 {
     const struct found_log *log = plan_log(p, shard, directory);
     uint64_t replica = plan_replica(p, shard, directory);
-    bool former = log != NULL && log->replica != 0 && log->replica != replica;
+    bool former = log != NULL && log->replica != 0 && log->replica < replica; /* ids ascend */
     if (!plan_is_current(p, directory) || former) {
         return PLAN_GIVEN_UP;
     }

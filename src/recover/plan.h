@@ -65,7 +65,7 @@ struct plan_clash {
 dkv_err plan_make(const struct found *at, size_t n, struct plan *out, struct plan_clash *clash) MUST_CHECK;
 void plan_fini(struct plan *p);
 
-/* False: its node was given up and has another life in the newest map. */
+/* False: its node was given up and has a later life in the newest map. */
 bool plan_is_current(const struct plan *p, size_t directory);
 
 /* Has the directory a place for, or a log of, that shard? Then what becomes of it. */

@@ -44,7 +44,16 @@ expect 2 ctl recover --plan "$DIR/n1" "n3=$DIR/n2"
 expect 2 ctl recover --plan "$DIR/n1" "n1=$DIR/n2"
 expect 2 ctl recover --plan "n2=$DIR/n1"
 
-say "told that, it saves the snapshots, and says that later writes may be lost"
+say "if the map is lost, too, that of a start with an empty directory does"
+rm "$DIR/n2/snapshots/map"
+expect 3 ctl recover --plan "$DIR/n1" "n2=$DIR/n2"
+[[ $ERR == *'writes into an empty directory'* ]] || fail "it says: $ERR"
+node_start n2 --data-dir "$DIR/empty"
+wait_until 10 "a map" test -e "$DIR/empty/snapshots/map"
+node_stop n2
+cp "$DIR/empty/snapshots/map" "$DIR/n2/snapshots"
+
+say "told whose the directory is, it saves the snapshots, and says that later writes may be lost"
 expect 9 ctl recover --plan "n1=$DIR/n1" "n2=$DIR/n2"
 [[ $ERR == *'1 of 2 shards may lose'* && $ERR != *'ALL KEYS'* ]] || fail "it says: $ERR"
 expect 0 ctl recover --apply --yes "$DIR/n1" "n2=$DIR/n2"

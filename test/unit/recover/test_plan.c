@@ -263,6 +263,17 @@ START_TEST(a_log_of_a_former_replica_has_no_say)
 }
 END_TEST
 
+START_TEST(a_node_that_was_replaced_keeps_its_say_beside_an_older_map)
+{
+    logs[2][SHARD] = log_of(2, 9, 9);
+    logs[2][SHARD].replica = replica_id(maps[1], 3);
+    dirs[0] = dirs[2];
+    dirs[0].life = 2;
+    ck_assert_int_eq(make(1)->loss, PLAN_UNKNOWN);
+    ck_assert_int_eq(use_of(0), PLAN_CHOSEN);
+}
+END_TEST
+
 static void expect_clash(size_t n, enum plan_clash_kind kind, size_t first, size_t second)
 {
     ck_assert_int_eq(plan_make(dirs, n, &plan, &clash), DKV_CONFIG);
@@ -277,8 +288,12 @@ START_TEST(two_lives_of_a_node_are_fine_two_that_have_a_say_are_refused)
     expect_clash(2, PLAN_TWINS, 0, 1);
     dirs[1].life = 0; /* an empty one, which the others refused */
     expect_clash(2, PLAN_TWINS, 0, 1);
+    dirs[0] = dirs[1] = dirs[2];
     dirs[1].life = 2;
+    expect_clash(2, PLAN_TWINS, 0, 1); /* no map here tells that the first was given up */
+    dirs[1].map = maps[1];
     ck_assert_int_eq(plan_make(dirs, 2, &plan, &clash), DKV_OK);
+    ck_assert(!plan_is_current(&plan, 0) && plan_is_current(&plan, 1));
 }
 END_TEST
 
@@ -324,6 +339,7 @@ Suite *plan_suite(void)
     tcase_add_test(c, one_that_has_lost_its_life_is_held_against_the_directory_that_others_know);
     tcase_add_test(c, a_directory_that_its_node_gave_up_has_no_say);
     tcase_add_test(c, a_log_of_a_former_replica_has_no_say);
+    tcase_add_test(c, a_node_that_was_replaced_keeps_its_say_beside_an_older_map);
     tcase_add_test(c, two_lives_of_a_node_are_fine_two_that_have_a_say_are_refused);
     tcase_add_test(c, a_directory_that_another_one_does_not_know_is_refused);
     tcase_add_test(c, different_clusters_are_refused);
