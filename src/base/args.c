@@ -48,7 +48,8 @@ struct args_walk {
     const struct arg_set *set;
     struct arg_input *in;
     struct buf *why;
-    int next; /* the next element of argv to look at */
+    int next;       /* the next element of argv to look at */
+    uint64_t given; /* a bit for each row that is once, and was a flag */
 };
 
 /* Store a value that came from there. */
@@ -194,10 +195,13 @@ static dkv_err args_take_value(struct args_walk *w, const struct arg *row, const
         buf_printf(w->why, "--%s: needs a value, %s", row->name, args_allowed(row->kind));
         return DKV_CONFIG;
     }
-    if (row->once && *row->text != NULL) {
+    ensure(!row->once || row - w->set->rows < 64);
+    uint64_t bit = row->once ? UINT64_C(1) << (row - w->set->rows) : 0;
+    if ((w->given & bit) != 0) {
         buf_printf(w->why, "--%s: comes twice; allowed is once", row->name);
         return DKV_CONFIG;
     }
+    w->given |= bit;
     return args_take(w, row, &origin, glued != NULL ? glued : w->in->argv[w->next++]);
 }
 
@@ -223,14 +227,14 @@ static const struct arg *args_find_letter(const struct arg_set *set, char letter
     return NULL;
 }
 
-/* -v, -vq, -t value, -tvalue */
+/* -v, -vq, -t value, -tvalue. But -h stands alone: "-hello" is no call for help, which would end well. */
 static dkv_err args_take_short(struct args_walk *w, const char *flag)
 {
     for (const char *c = flag + 1; *c != '\0'; c++) {
         const struct arg *row = args_find_letter(w->set, *c);
-        if (row == NULL) {
+        if (row == NULL || (*c == 'h' && flag[2] != '\0')) {
             buf_put_u8(w->why, '-');
-            text_escape(slice_of(c, 1), ARGS_SHOWN_MAX, w->why);
+            text_escape(row == NULL ? slice_of(c, 1) : slice_str(flag + 1), ARGS_SHOWN_MAX, w->why);
             buf_put_text(w->why, ": unknown flag; --help lists them all");
             return DKV_CONFIG;
         }

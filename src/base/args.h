@@ -28,7 +28,7 @@ struct arg {
     const char **text;  /* ARG_TEXT: borrowed from argv, the environment or the file's text */
     uint64_t *number;   /* ARG_U64, ARG_DURATION (ms), ARG_SIZE (bytes) */
     bool no_max;        /* ARG_U64: refuse UINT64_MAX, as of any duration: it stands for "not given" */
-    bool once;          /* ARG_TEXT that begins as NULL: a second value is refused, and does not replace it */
+    bool once;          /* a second such flag is refused, and does not replace the first */
     bool no_env;        /* not readable from the environment */
     bool no_file;       /* not readable from a file */
 };

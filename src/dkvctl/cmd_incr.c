@@ -64,7 +64,8 @@ int cmd_touch(struct ctl *ctl, int argc, char **argv)
          .kind = ARG_DURATION,
          .value = "D",
          .help = "it lives for at least so long from now on",
-         .number = &ttl_ms},
+         .number = &ttl_ms,
+         .no_env = true},
         {.name = "persist", .kind = ARG_SWITCH, .help = "it lives for ever", .on = &persist},
         data_fence_row(&fence),
     };

@@ -54,10 +54,16 @@ int data_take_source(struct ctl *ctl, const struct arg_input *in, const char *wh
 
 void data_value_rows(struct data_value *v, struct arg *rows)
 {
-    rows[0] =
-        (struct arg){.name = "hex", .kind = ARG_SWITCH, .help = "the value is given as hex", .on = &v->hex};
-    rows[1] = (struct arg){
-        .name = "base64", .kind = ARG_SWITCH, .help = "the value is given as base64", .on = &v->base64};
+    rows[0] = (struct arg){.name = "hex",
+                           .kind = ARG_SWITCH,
+                           .help = "the value is given as hex",
+                           .on = &v->hex,
+                           .no_env = true};
+    rows[1] = (struct arg){.name = "base64",
+                           .kind = ARG_SWITCH,
+                           .help = "the value is given as base64",
+                           .on = &v->base64,
+                           .no_env = true};
 }
 
 struct slice data_trimmed(struct slice s)
@@ -132,14 +138,16 @@ void data_terms_rows(struct data_terms *t, struct arg *rows)
                            .value = "ID",
                            .help = "only if the key's last change has this id",
                            .number = &t->if_id,
-                           .no_max = true};
+                           .no_max = true,
+                           .once = true};
     rows[1] = (struct arg){.name = "if-version",
                            .kind = ARG_U64,
                            .value = "N",
                            .help = "only at this version; a key deleted and made again may have it, too: "
                                    "--if-id is safe",
                            .number = &t->if_version,
-                           .no_max = true};
+                           .no_max = true,
+                           .once = true};
 }
 
 int data_terms_take(struct ctl *ctl, const struct data_terms *t, struct request *req)
@@ -167,7 +175,8 @@ struct arg data_fence_row(const char **text)
                         .kind = ARG_TEXT,
                         .value = "NAME:TOKEN",
                         .help = "only while that lock is held with that token",
-                        .text = text};
+                        .text = text,
+                        .once = true};
 }
 
 /* The name may have colons of its own. */

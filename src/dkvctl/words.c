@@ -72,7 +72,9 @@ static dkv_err words_take_word(struct words_cut *cut, struct buf *out)
         uint8_t c = cut->line.data[cut->at++];
         if (c == '"' || c == '\'') {
             err = words_take_quoted(cut, c, out);
-        } else if (c == '\\' && cut->at < cut->line.len) {
+        } else if (c == '\\' && cut->at == cut->line.len) {
+            err = words_refuse(cut, "a line cannot go on behind a backslash");
+        } else if (c == '\\') {
             buf_put_u8(out, cut->line.data[cut->at++]);
         } else {
             buf_put_u8(out, c);
@@ -96,7 +98,11 @@ static dkv_err words_take_all(struct words_cut *cut, struct words *out)
         if (out->argc == WORDS_MAX) {
             return words_refuse(cut, "too many words");
         }
+        size_t begin = cut->at;
         err = words_take_word(cut, &out->text);
+        if (cut->line.data[begin] == '#' && cut->at == begin + 1) { /* else its words would be keys */
+            return words_refuse(cut, "a comment needs a line of its own; the word # needs quotes");
+        }
         out->argc++;
     }
     return err;

@@ -19,8 +19,8 @@ struct words {
     struct buf text; /* private: the words, NUL behind each */
 };
 
-/* DKV_CONFIG: a quote without its end, a NUL byte or too many words; why says which. Finish it in any case.
- */
+/* DKV_CONFIG: a quote without its end, a backslash at the end, a bare # behind a word, a NUL byte or too many
+ * words; why says which. Finish it in any case. */
 dkv_err words_split(struct slice line, struct words *out, struct buf *why) MUST_CHECK;
 void words_fini(struct words *w);
 

@@ -218,7 +218,17 @@ said "--if-version"
 expect 2 ctl --version put many-0001 5
 expect 2 ctl delete --prefix other- --prefix many- --yes
 expect 2 ctl watch --prefix other- --prefix many-
+expect 2 ctl delete many-0001 --if-version 77 --if-version 1
+expect 2 ctl put many-0001 v --fence outer:1 --fence inner:2
+expect 2 ctl put many-0001 -hello
+expect 2 ctl <<<'delete none # but not many-0001'
 expect_out "$(wc -l <"$DIR/keys")" ctl scan many- --count
+
+say "variables that are meant for lock and get change no write"
+DKVCTL_TTL=1h DKVCTL_HEX=1 expect_out OK ctl put plain 1234
+expect 0 ctl -o json get --meta plain
+[[ $OUT == *'"value":"1234"'* && $OUT != *'"ttl_ms":3'* ]] || fail "stored $OUT"
+expect_out 1 ctl delete plain
 
 say "delete --prefix goes over all shards in batches and needs --yes"
 expect 2 ctl delete --prefix many-
