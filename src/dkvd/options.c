@@ -498,6 +498,9 @@ void options_print(const struct options *o, struct buf *out)
     struct arg rows[ROWS];
     struct arg_set set = {rows, ROWS, "DKVD_"};
     options_rows(&s, rows);
+    for (size_t i = 0; i < ROWS && !o->conns_given; i++) { /* only the default yields to a limit of files */
+        rows[i].no_file = rows[i].no_file || rows[i].number == &s.max_conns;
+    }
     args_put_file(&set, out);
 }
 

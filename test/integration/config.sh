@@ -54,6 +54,9 @@ for line in 'shards = 2' 'vnodes = 3' 'max-key = 1K' 'max-value = 1M'; do
     grep -qx -- "$line" "$DIR/printed" || fail "--print-config does not print '$line': $OUT"
 done
 expect_out "$OUT" "$BIN/dkvd" --config "$DIR/printed" --print-config
+[[ $OUT != *max-conns* ]] || fail "as a setting the default would not yield to a low limit of files: $OUT"
+expect 0 "$BIN/dkvd" --max-conns 77 --print-config
+[[ $OUT == *'max-conns = 77'* ]] || fail "printed $OUT"
 expect_out '' "$BIN/dkvd" --config "$DIR/printed" --check-config
 : >"$conf"
 expect_out '' "$BIN/dkvd" --name n1 --config "$conf" --check-config
