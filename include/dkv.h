@@ -215,7 +215,7 @@ struct dkv_range {
     struct dkv_bytes to;     /* the first key above those wanted; empty: to the end */
     uint32_t limit;          /* keys of a page, 1 to 1000; 0: 1000 */
     bool reverse;            /* from the highest key down */
-    bool keys_only;
+    bool keys_only;          /* without values, and with 0 for ids and versions */
     uint64_t reserved[4];
 };
 
@@ -249,10 +249,10 @@ struct dkv_write {
     /* put delete: at most one condition, else DKV_CONDITION, with id and version of the key as it is */
     bool if_absent;
     bool if_present;
-    bool want_previous; /* answer with the value before */
-    bool keep_ttl;      /* put: its time to live stays what it was */
-    uint64_t if_id;
-    uint64_t if_version; /* begins anew after a delete: a key made again may have it by chance */
+    bool want_previous;  /* answer with the value before */
+    bool keep_ttl;       /* put: its time to live stays what it was */
+    uint64_t if_id;      /* 0, as a missing key has it, is NO condition: for that there is if_absent */
+    uint64_t if_version; /* the same; begins anew after a delete: a key made again may have it by chance */
     uint64_t ttl_ms;     /* put: it lives at least so long; 0: for ever */
 
     /* put delete incr touch: only if this lock, on the same shard ("{tag}"), is held with that token */

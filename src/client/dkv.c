@@ -19,12 +19,14 @@ static const struct refusal child = {DKV_CANCELED,
                                      "the client belongs to the process that opened it, not to its child"};
 static const struct dkv_reply without_memory = {
     .error = DKV_NO_MEMORY, .message = "out of memory", .value = {"", 0}, .node = "", .leader = ""};
+
+#define NO_WAIT "a client on a loop answers through dkv_then(), and cannot be waited for"
+
+/* The call goes on all the same, so a write may happen. */
 static const struct dkv_reply without_wait = {
-    .error = DKV_BAD_REQUEST,
-    .message = "a client on a loop answers through dkv_then(), and cannot be waited for",
-    .value = {"", 0},
-    .node = "",
-    .leader = ""};
+    .error = DKV_BAD_REQUEST, .message = NO_WAIT, .value = {"", 0}, .node = "", .leader = ""};
+static const struct dkv_reply write_without_wait = {
+    .error = DKV_UNKNOWN, .message = NO_WAIT, .value = {"", 0}, .node = "", .leader = ""};
 
 const char *dkv_error_text(dkv_err error)
 {
@@ -312,8 +314,8 @@ const struct dkv_reply *dkv_wait(struct dkv_call *call)
         call_refuse(call, child);
         return &call->reply;
     }
-    if (db->crew == NULL) {
-        return &without_wait; /* and it is freed when it is answered */
+    if (db->crew == NULL) { /* it is freed when it is answered */
+        return op_is_change(call->inner.request.op) ? &write_without_wait : &without_wait;
     }
     dkv_enter(db);
     crew_wait(db->crew, &call->wait);
@@ -349,8 +351,9 @@ dkv_err dkv_then(struct dkv_call *call, dkv_reply_cb then, void *ctx)
         return err;
     }
     if (call->db->crew != NULL) {
+        dkv_err misuse = op_is_change(call->inner.request.op) ? DKV_UNKNOWN : DKV_BAD_REQUEST;
         call_forget(call);
-        return then == NULL ? DKV_OK : DKV_BAD_REQUEST;
+        return then == NULL ? DKV_OK : misuse;
     }
     call->then = then;
     call->ctx = ctx;

@@ -281,6 +281,10 @@ static struct refusal ask_put_compares(struct buf *body, const struct dkv_compar
         if (c->what < DKV_IF_ABSENT || c->what > DKV_IF_VALUE) {
             return (struct refusal){DKV_BAD_REQUEST, "a comparison does not say what is compared"};
         }
+        if ((!by_value && c->value.len > 0) ||
+            (c->what != DKV_IF_ID && c->what != DKV_IF_VERSION && c->number != 0)) {
+            return useless;
+        }
         if (!ask_fits(c->key, c->value)) {
             return too_long;
         }

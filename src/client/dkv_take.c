@@ -180,6 +180,7 @@ static dkv_err take_next_page(struct dkv_call *c, const struct pack_value *page)
     struct slice next = {0};
     if (!pack_get_bytes(pack_find(page, "next"), &next) || next.len == 0) {
         c->at_end = true;
+        c->reply.cursor.len = 0;
         return DKV_OK;
     }
     int order = slice_cmp(next, q->from);

@@ -195,6 +195,7 @@ START_TEST(pages_follow_each_other_to_the_end)
         for (size_t i = 0; i < r->item_count; i++) {
             strncat(seen, r->items[i].key.data, 1);
         }
+        ck_assert((r->cursor.len == 0) == (strlen(seen) == 4));
     }
     ck_assert_int_eq(r->error, DKV_NOT_FOUND);
     ck_assert_str_eq(seen, "abcd");
@@ -337,6 +338,12 @@ START_TEST(what_an_operation_would_pass_over_is_refused)
     refused(dkv_cas(db, k, 1, k, &(struct dkv_write){.if_version = 1}), DKV_BAD_REQUEST);
     refused(dkv_lock(db, k, 1, 0, &(struct dkv_write){.fence = k, .fence_token = 1}), DKV_BAD_REQUEST);
     refused(dkv_lock(db, k, 0, 0, NULL), DKV_BAD_REQUEST);
+    const struct dkv_compare compares[] = {{.what = DKV_IF_PRESENT, .key = k, .number = 7},
+                                           {.what = DKV_IF_VERSION, .key = k, .value = k}};
+    for (size_t i = 0; i < sizeof compares / sizeof compares[0]; i++) {
+        const struct dkv_transaction txn = {.compares = &compares[i], .compare_count = 1};
+        refused(dkv_txn(db, &txn, NULL), DKV_BAD_REQUEST);
+    }
     refused(dkv_touch(db, k, UINT64_MAX, NULL), DKV_BAD_REQUEST);
     refused(dkv_scan(db, &(struct dkv_range){.reserved = {1}}, NULL), DKV_BAD_REQUEST);
     refused(dkv_watch(db, k, &(struct dkv_events){.reserved = {1}}), DKV_BAD_REQUEST);
@@ -698,6 +705,7 @@ START_TEST(a_loop_brings_every_reply_once)
     ck_assert_int_eq(dkv_then(NULL, seen_on_reply, &s), DKV_NO_MEMORY);
     ck_assert_int_eq(dkv_then(begin_get(db), NULL, NULL), DKV_OK);
     refused(begin_get(db), DKV_BAD_REQUEST); /* nobody can wait here */
+    refused(begin_put(db), DKV_UNKNOWN);
     ck_assert_int_eq(dkv_then(begin_get(db), seen_on_reply, &s), DKV_OK);
     dkv_close(db);
     uv_run(&loop, UV_RUN_DEFAULT);
@@ -713,6 +721,7 @@ START_TEST(a_client_without_a_loop_brings_no_replies)
     struct seen s = {0};
     struct dkv *db = nobody();
     ck_assert_int_eq(dkv_then(begin_get(db), seen_on_reply, &s), DKV_BAD_REQUEST);
+    ck_assert_int_eq(dkv_then(begin_put(db), seen_on_reply, &s), DKV_UNKNOWN); /* it goes on */
     dkv_free(dkv_wait(begin_get(db)));
     ck_assert_uint_eq(s.fired, 0);
     dkv_close(db);
