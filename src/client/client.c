@@ -639,7 +639,7 @@ static uint64_t client_send(struct client_core *core, uint64_t now_ms)
         } else if (!client_has_room(core, call)) {
             break;
         } else {
-            conn = pool_choose(core, call, now_ms, &ready_ms);
+            conn = pool_choose(core, call, now_ms);
         }
         if (conn != NULL && !client_send_to(core, conn, call, now_ms)) {
             client_lost(core, conn, err_text(DKV_NO_MEMORY), now_ms);
@@ -692,6 +692,7 @@ uint64_t client_core_tick(struct client_core *core, uint64_t now_ms)
     pool_ask(core, now_ms);
     client_dial(core, now_ms);
     uint64_t ready_ms = client_send(core, now_ms);
+    ready_ms = deadline_earlier(ready_ms, pool_hedge(core, now_ms));
     return client_wake(core, ready_ms);
 }
 

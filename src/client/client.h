@@ -22,8 +22,8 @@
  *
  * A client that is direct learns which node leads which shard, once answers have come by way of others a few
  * times, and asks that one first; what comes to nothing there goes on as above. A node that has refused one
- * call goes on getting new ones until the next endpoint has answered its HELLO, and if that takes over 200 ms
- * the refused one, too.
+ * call goes on getting new ones until the next endpoint has answered its HELLO. If that takes over 200 ms,
+ * all endpoints are dialed, and calls go to any that has.
  *
  * A client has a random identity of its own and numbers its writes; a request that comes with an identity
  * keeps it (another run of a program may so ask what became of a write). */

@@ -34,13 +34,13 @@
 #include "client/route.h"
 #include "proto/pack.h"
 
-#define CLIENT_CONNS           (NODES_MAX + 1) /* one is being left */
+#define CLIENT_CONNS           (2 * NODES_MAX + 1) /* one to each endpoint, and one is being left */
 #define CLIENT_REPLY_BYTES_MAX (REQUEST_BYTES_MAX + SCAN_BYTES_MAX)
 #define CLIENT_BACKOFF_MIN_MS  10u
 #define CLIENT_BACKOFF_MAX_MS  200u
 #define CLIENT_PATIENCE_MIN_MS 20u
 #define CLIENT_PATIENCE_MAX_MS 2000u
-#define CLIENT_GRACE_MS        200u /* a repeated call waits for a new home to greet, if others are up */
+#define CLIENT_GRACE_MS        200u /* for a new home to greet, before others are tried, too */
 #define CLIENT_DOUBLINGS_MAX   4u   /* of that, for a call that hangs wherever it is sent */
 #define CLIENT_LAST_MS         100u /* before the deadline no write is sent again that may be left at that */
 #define CLIENT_ENDPOINTS_MAX   ((size_t)2 * NODES_MAX) /* configured and learned */
@@ -192,9 +192,12 @@ void pool_leave_home(struct client_core *core, uint64_t now_ms);
 /* An endpoint that is not home was no good. */
 void pool_shun(struct client_core *core, const struct client_conn *conn, uint64_t now_ms);
 
-/* Where a call is to be sent now. NULL: nowhere yet; if time alone changes that, *ready_ms is no later. */
-struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms,
-                                uint64_t *ready_ms);
+/* Where a call is to be sent now. NULL: nowhere yet. */
+struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms);
+
+/* If calls wait for a home that is slow to greet, a direct client dials all other endpoints: one after the
+ * other, two frozen ones would take all its time. Returns when that is due; UINT64_MAX: it is not. */
+uint64_t pool_hedge(struct client_core *core, uint64_t now_ms);
 
 /* Begin to ask for what is wanted of the map. */
 void pool_ask(struct client_core *core, uint64_t now_ms);

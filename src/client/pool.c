@@ -8,11 +8,9 @@
  * call comes to nothing there: it is repeated at home; the map or a leader is out of date: whoever is asked
  * passes the call on, and its answer tells who leads now, and if there is a newer map; home is left for one
  * shard's trouble, and the next one is frozen: until that has greeted, new calls go where they can, and after
- * a moment the others, too; nodes that are cut off keep their connections and refuse all: so one that was
- * left is not preferred for that. */
+ * a moment all endpoints are dialed and all calls do; nodes that are cut off keep their connections and
+ * refuse all: so one that was left is not preferred for that. */
 #include "client/client_internal.h"
-
-#include "base/deadline.h"
 
 #include <stdio.h>
 
@@ -146,8 +144,13 @@ static struct client_conn *pool_direct(struct client_core *core, const struct cl
     return conn != NULL && conn->state == CONN_UP ? conn : NULL;
 }
 
-struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms,
-                                uint64_t *ready_ms)
+/* From when on calls no longer wait for home to greet. UINT64_MAX: it has, or is not dialed yet. */
+static uint64_t pool_grace_end(const struct client_conn *home)
+{
+    return home == NULL || home->has_greeted ? UINT64_MAX : home->heard_ms + CLIENT_GRACE_MS;
+}
+
+struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms)
 {
     bool is_free = core->direct && call->attempts == 0;
     struct client_conn *leader = is_free ? pool_direct(core, call, now_ms) : NULL;
@@ -158,12 +161,21 @@ struct client_conn *pool_choose(struct client_core *core, const struct client_ca
     if (home != NULL && home->has_greeted) {
         return home->state == CONN_UP ? home : NULL;
     }
-    uint64_t silent_ms = home == NULL ? UINT64_MAX : home->heard_ms + CLIENT_GRACE_MS;
-    if (is_free || now_ms >= silent_ms) {
-        return pool_any_up(core);
+    return is_free || now_ms >= pool_grace_end(home) ? pool_any_up(core) : NULL;
+}
+
+uint64_t pool_hedge(struct client_core *core, uint64_t now_ms)
+{
+    uint64_t end_ms = list_empty(&core->waiting) ? UINT64_MAX : pool_grace_end(pool_home(core));
+    if (now_ms < end_ms) {
+        return end_ms;
     }
-    *ready_ms = deadline_earlier(*ready_ms, silent_ms);
-    return NULL;
+    for (size_t i = 0; core->direct && i < core->endpoint_count; i++) {
+        if (pool_at(core, i) == NULL && now_ms >= core->endpoints[i].shunned_ms) {
+            pool_dial(core, i, now_ms);
+        }
+    }
+    return UINT64_MAX;
 }
 
 /* ---- endpoints ---------------------------------------------------------------------------------------- */

@@ -326,17 +326,10 @@ uint32_t router_leader_elsewhere(const struct router_call *call)
 
 /* Until when to wait for the other node's answer: it may be frozen, its connections standing. By then the
  * shard has another leader, if it needs one, and a read, or a write that may be repeated, is. A node with a
- * replica hears of that leader, and waits no longer (forwards_moved()). One without gives the first
- * that it asks less, or the client would leave for another node just before the second is asked. */
+ * replica hears of that leader, and waits no longer (forwards_moved()). */
 static uint64_t router_attempt_deadline(const struct router_call *call)
 {
-    const struct router *r = call->router;
-    uint64_t wait_ms = 2 * r->config.election_ms;
-    uint64_t quarter_ms = (call->deadline_ms - call->came_ms) / 4;
-    if (call->attempts == 0 && quarter_ms < wait_ms && node_replica(r->config.node, call->shard) == NULL) {
-        wait_ms = quarter_ms > r->config.election_ms ? quarter_ms : r->config.election_ms;
-    }
-    uint64_t end = router_now(r) + wait_ms;
+    uint64_t end = router_now(call->router) + 2 * call->router->config.election_ms;
     bool goes_on = once_repeats(call) || router_has_second_try(call);
     return goes_on && end < call->deadline_ms ? end : call->deadline_ms;
 }

@@ -409,6 +409,19 @@ START_TEST(a_call_that_was_refused_does_not_wait_long_for_a_silent_home)
 }
 END_TEST
 
+START_TEST(silent_endpoints_are_not_waited_for_one_after_the_other)
+{
+    struct town t;
+    town_init(&t, TOWN_NODES, 3);
+    t.hangs[1] = true;
+    t.hangs[2] = true;
+    uint64_t begun_ms = t.rig.now_ms;
+    ck_assert_uint_eq(town_put(&t, 3), 3);
+    ck_assert_uint_eq(t.rig.now_ms, begun_ms + CLIENT_GRACE_MS);
+    town_fini(&t);
+}
+END_TEST
+
 START_TEST(when_home_breaks_a_connection_that_stands_is_home)
 {
     struct town t;
@@ -563,6 +576,7 @@ Suite *direct_suite(void)
     tcase_add_loop_test(t, a_call_gets_past_a_node_that_refuses_it_and_another_that_is_no_good, 0, 3);
     tcase_add_loop_test(t, so_it_does_wherever_home_has_been_before, 0, 3);
     tcase_add_test(t, a_call_that_was_refused_does_not_wait_long_for_a_silent_home);
+    tcase_add_test(t, silent_endpoints_are_not_waited_for_one_after_the_other);
     tcase_add_test(t, when_home_breaks_a_connection_that_stands_is_home);
     tcase_add_test(t, a_newer_map_is_asked_for_but_not_all_the_time);
     tcase_add_test(t, reads_that_any_replica_may_answer_stay_at_home_if_it_has_one);

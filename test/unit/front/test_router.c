@@ -80,26 +80,6 @@ START_TEST(a_node_without_a_replica_reads_past_one_that_is_frozen_or_cut_off)
 }
 END_TEST
 
-/* It waits for a third of its time, and the next node that it knows may be frozen, too. */
-START_TEST(it_gets_past_a_frozen_one_before_its_client_leaves)
-{
-    struct world *w = running(5, 1);
-    struct asked a;
-    struct request p = put("k", "v");
-    struct request q = _i == 0 ? get("k", READ_LINEARIZABLE) : p;
-    ask(w, 5, &p, &a);
-    world_sleep(w, shard_of(w, "k")->replicas[0].node, 60000);
-    pass_ms(w, 3 * WORLD_ELECTION_MS);
-    uint64_t begun = w->now_ms;
-    q.timeout_ms = 5 * WORLD_ELECTION_MS;
-    ask(w, 5, &q, &a);
-    ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
-    ck_assert_uint_ge(w->now_ms - begun, WORLD_ELECTION_MS);
-    ck_assert_uint_lt(w->now_ms - begun, q.timeout_ms / 3);
-    world_free(w);
-}
-END_TEST
-
 /* A scan asks 16 shards at a time, and has not the time to learn it of each. */
 START_TEST(that_a_node_is_frozen_is_learned_once_for_all_shards)
 {
@@ -549,7 +529,6 @@ Suite *router_suite(void)
     tcase_add_test(t, any_node_takes_any_request);
     tcase_add_test(t, a_stale_read_at_a_node_without_a_replica_is_passed_on_and_says_so);
     tcase_add_loop_test(t, a_node_without_a_replica_reads_past_one_that_is_frozen_or_cut_off, 0, 3);
-    tcase_add_loop_test(t, it_gets_past_a_frozen_one_before_its_client_leaves, 0, 2);
     tcase_add_test(t, that_a_node_is_frozen_is_learned_once_for_all_shards);
     tcase_add_test(t, without_a_majority_stale_reads_go_on_and_all_else_is_unavailable);
     tcase_add_test(t, who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask_elsewhere);
