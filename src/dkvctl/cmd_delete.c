@@ -9,6 +9,7 @@
 #include "dkvctl/progress.h"
 #include "dkvctl/session.h"
 #include "topo/map.h"
+#include "topo/ring.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -106,9 +107,18 @@ static int delete_shard(struct ctl *ctl, struct delete *d, uint32_t shard, struc
 static int delete_shards(struct ctl *ctl, struct delete *d, const struct map *map)
 {
     struct progress progress = {0};
+    struct ring *ring = ring_new(map);
+    if (ring == NULL) {
+        return out_no_memory();
+    }
+    uint32_t only = ring_find_prefix(ring, slice_str(d->prefix));
+    ring_free(ring);
     int code = 0;
     progress_begin(&progress, ctl, "keys", 0, session_now_us());
     for (uint32_t i = 1; i < map->shard_count && code == 0; i++) { /* the first is the meta group */
+        if (only != 0 && only != map->shards[i].id) {
+            continue;
+        }
         code = delete_shard(ctl, d, map->shards[i].id, &progress);
         if (code != 0) {
             out_error("delete: stopped at shard %u, the %u. of %u; %" PRIu64

@@ -373,6 +373,17 @@ bool router_ask_another(struct router_call *call, unsigned nth, forward_cb cb)
 
 /* ---- routes ------------------------------------------------------------------------------------------- */
 
+static void router_route_scan(struct router_call *call)
+{
+    struct request *q = &call->request;
+    q->shard = q->shard != 0 ? q->shard : ring_find_prefix(node_ring(call->router->config.node), q->key);
+    if (q->shard == 0) {
+        scan_gather(call);
+    } else {
+        keyed_route(call);
+    }
+}
+
 static void router_route(struct router_call *call)
 {
     if (call->request.op != OP_WATCH && !reads_take_token(call)) { /* a watch brings a cursor */
@@ -408,11 +419,7 @@ static void router_route(struct router_call *call)
         leaders_replace(call);
         break;
     case OP_SCAN:
-        if (call->request.shard == 0) {
-            scan_gather(call);
-        } else {
-            keyed_route(call);
-        }
+        router_route_scan(call);
         break;
     case OP_GET:
     case OP_PUT:

@@ -618,9 +618,8 @@ static bool watch_shard(struct router_call *call, uint32_t *shard)
         router_fail(call, DKV_BAD_REQUEST, "there is no such shard");
         return false;
     }
-    bool has_tag = ring_tag(q->key).len < q->key.len; /* then so have all keys that begin with it */
-    if (q->shard == 0 && (!q->by_prefix || has_tag)) {
-        *shard = ring_find(node_ring(n), q->key);
+    if (q->shard == 0) {
+        *shard = q->by_prefix ? ring_find_prefix(node_ring(n), q->key) : ring_find(node_ring(n), q->key);
     }
     return true;
 }

@@ -135,6 +135,11 @@ struct slice ring_tag(struct slice key)
     return slice_of(open + 1, (size_t)(close - open - 1));
 }
 
+uint32_t ring_find_prefix(const struct ring *r, struct slice prefix)
+{
+    return ring_tag(prefix).len < prefix.len ? ring_find(r, prefix) : 0;
+}
+
 uint64_t ring_position(struct slice key)
 {
     return hash64(ring_tag(key));

@@ -24,6 +24,9 @@ uint32_t ring_shards(const struct ring *r); /* how many there are */
 /* The shard that owns key. Cannot fail. */
 uint32_t ring_find(const struct ring *r, struct slice key);
 
+/* The shard that owns all keys that begin with prefix, as that has a whole tag; else 0. */
+uint32_t ring_find_prefix(const struct ring *r, struct slice prefix);
+
 /* What decides where a key belongs: its tag, else all of it. */
 struct slice ring_tag(struct slice key);
 

@@ -25,6 +25,10 @@ refuses_with() { # WORDS
 
 say "a damaged map is removed, and nothing is lost"
 node_stop n2
+tagged="{${KEY_OF[1]}}" # what has a tag of n1's shard does not need n2
+expect_out OK ctl put "${tagged}a" 1
+expect_out "${tagged}a" ctl scan "$tagged" --keys-only
+expect_out 1 ctl delete --prefix "$tagged" --yes
 echo rubbish >"$DIR/n2/snapshots/map"
 refuses_with 'if no other node has its data, remove that file'
 rm "$DIR/n2/snapshots/map"
