@@ -16,8 +16,9 @@ struct mget {
     struct ctl *ctl;
     char **keys;
     int n;
-    int done;     /* so many of them */
-    bool is_full; /* the next one's value fits an answer alone only */
+    int done;        /* so many of them */
+    bool is_full;    /* the next one's value fits an answer alone only */
+    bool has_waited; /* for a shard without a leader */
     int code;
     struct json *items; /* with --output json */
     struct table table; /* with --output table */
@@ -123,6 +124,28 @@ static bool mget_take_answers(struct mget *g, struct slice body, int n)
     return true;
 }
 
+/* A node answers for the other shards when one has had no leader for an election timeout. Once in a command
+ * that one is waited for, by a get; true: the reply is gone, and all is to be asked again. */
+static bool mget_wait(struct mget *g, struct slice body, int n)
+{
+    struct txn_results results;
+    struct txn_result result = {0};
+    bool goes_on = !g->has_waited && txn_results_init(&results, body) == DKV_OK;
+    for (int i = 0; goes_on && i < n && txn_next_result(&results, &result) == DKV_OK; i++) {
+        if (result.err == DKV_UNAVAILABLE) {
+            struct reply rep;
+            struct request get = {.op = OP_GET,
+                                  .key = slice_str(g->keys[g->done + i]),
+                                  .keys_only = true,
+                                  .consistency = g->ctl->consistency};
+            (void)session_call(g->ctl, &get, &rep);
+            g->has_waited = true;
+            return true;
+        }
+    }
+    return false;
+}
+
 static int mget_ask(struct mget *g)
 {
     struct buf body = {0};
@@ -134,7 +157,7 @@ static int mget_ask(struct mget *g)
     if (code == CTL_GO && session_call(g->ctl, &req, &rep) != DKV_OK) {
         code = out_failed("mget", &rep);
     }
-    if (code == CTL_GO && !mget_take_answers(g, rep.value, n)) {
+    if (code == CTL_GO && !mget_wait(g, rep.value, n) && !mget_take_answers(g, rep.value, n)) {
         out_error("mget: the answer is malformed");
         code = err_exit_code(DKV_MALFORMED);
     }

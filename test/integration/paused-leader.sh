@@ -49,3 +49,10 @@ for round in 1 2 3; do
     ((new > 0)) || fail "$old answered no get with the value"
     say "round $round: $old paused, successor wrote after $took ms; 16 gets at $old: $new new, $((16 - new)) errors, 0 old"
 done
+
+say "an mget waits for the successor, as a get does"
+old=$(leader_of "$key")
+node_signal STOP "$old"
+expect 3 ctl_but "$old" -t 20s mget "$key" "${KEY_OF[2]}" "${KEY_OF[3]}" # the others are missing
+[[ $OUT == "$key"$'\t'new-3 ]] || fail "printed '$OUT', said '$ERR'"
+node_signal CONT "$old"
