@@ -175,6 +175,9 @@ static void health_ask_shards(struct ctl *ctl, struct health *h, struct slice up
     for (uint32_t i = 0; i < s.count && ok; i++) {
         ok = !status_view_at(&s, i, &v) || health_ask_shard(h, &v);
     }
+    if (ok && status_view_meta(&s, &v)) { /* without its majority no node can be replaced */
+        (void)health_ask_shard(h, &v);
+    }
     status_view_fini(&s);
 }
 

@@ -46,6 +46,7 @@ integration_tests = \
 	test/integration/lost-files.sh \
 	test/integration/manuals.sh \
 	test/integration/many-partial.sh \
+	test/integration/map-health.sh \
 	test/integration/member-replace.sh \
 	test/integration/metrics.sh \
 	test/integration/no-quorum.sh \

@@ -118,10 +118,5 @@ node_replace() { # NAME
     rm -rf "${DIR:?}/$1"
     wait_until 30 "a new life for $1" quiet ctl_but "$1" -q member replace "$1"
     node_start "$1"
-    wait_until 120 "the data to be back on $1" node_has_all "$1"
-}
-
-# Every shard has it as a voter.
-node_has_all() { # NAME
-    (($(ctl -t 2s status -o json 2>/dev/null | grep -o "\"node\":\"$1\",\"role\":\"voter\"" | wc -l) >= SHARDS))
+    wait_until 120 "$1 to vote in every shard and in group 0" quiet ctl -t 2s health --cluster
 }
