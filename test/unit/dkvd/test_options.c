@@ -371,8 +371,9 @@ START_TEST(help_names_every_setting_that_is_printed)
 {
     struct buf help = {0};
     struct buf printed = {0};
-    ck_assert_int_eq(
-        parse("--initial-cluster n1=a:1 --replicas 1 --advertise-client a:1 --advertise-http a:2"), DKV_OK);
+    ck_assert_int_eq(parse("--initial-cluster n1=a:1 --replicas 1 --advertise-client a:1 "
+                           "--advertise-http a:2 --max-conns 77"),
+                     DKV_OK);
     options_help(&help);
     options_print(&options, &printed);
     buf_put_u8(&printed, '\0');
@@ -385,7 +386,7 @@ START_TEST(help_names_every_setting_that_is_printed)
         ck_assert_msg(strstr(buf_text(&help), flag) != NULL, "%s", flag);
         lines++;
     }
-    ck_assert_uint_eq(lines, 25);
+    ck_assert_uint_eq(lines, 26);
     buf_fini(&help);
     buf_fini(&printed);
 }
