@@ -14,6 +14,11 @@ static bool disk_has_floor(const struct node *n)
     return n->config.floor.bytes > 0 || n->config.floor.percent > 0;
 }
 
+static uint64_t disk_limit(const struct node *n)
+{
+    return n->config.election_ms / 2;
+}
+
 /* ---- what others say ---------------------------------------------------------------------------------- */
 
 /* False: the answer makes no sense. Of an older version that says nothing of its disk: it is well. */
@@ -72,12 +77,26 @@ static void disk_ask_all(struct node *n, uint64_t now_ms)
     }
 }
 
+/* From when on the word of others counts. What makes this disk slow may hold up theirs, too, as on shared
+ * storage, and they notice a moment later. */
+static uint64_t disk_believes_from(const struct node *n)
+{
+    return n->health.health == DISK_SLOW ? n->health.since_ms + disk_limit(n) / 2 : 0;
+}
+
+static bool disk_has_heard(const struct node *n, uint32_t id, uint64_t now_ms)
+{
+    uint64_t heard_ms = n->health.peers[id].heard_ms;
+    return heard_ms >= disk_believes_from(n) && now_ms < heard_ms + DISK_FRESH_MS;
+}
+
 /* Has that other node said lately that its disk is well? Asks it again if it is time to: look again soon. */
 static bool node_disk_is_well_at(struct node *n, uint32_t id, uint64_t now_ms)
 {
-    const struct disk_peer *p = &n->health.peers[id];
-    disk_ask(n, id, now_ms);
-    return p->well && now_ms < p->heard_ms + DISK_FRESH_MS && node_is_up(n, id);
+    if (now_ms >= disk_believes_from(n)) {
+        disk_ask(n, id, now_ms);
+    }
+    return n->health.peers[id].well && disk_has_heard(n, id, now_ms) && node_is_up(n, id);
 }
 
 struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms)
@@ -89,7 +108,7 @@ struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uin
         if (r != NULL && r->node != n->config.self) {
             bool well = node_disk_is_well_at(n, r->node, now_ms);
             out.well += well;
-            out.ill += !well && n->health.peers[r->node].heard_ms + DISK_FRESH_MS > now_ms;
+            out.ill += !well && disk_has_heard(n, r->node, now_ms);
         }
     }
     return out;
@@ -335,11 +354,6 @@ static void disk_hand_over(struct node *n, uint64_t now_ms)
 }
 
 /* ---- turns -------------------------------------------------------------------------------------------- */
-
-static uint64_t disk_limit(const struct node *n)
-{
-    return n->config.election_ms / 2;
-}
 
 void node_disk_turn(struct node *n, uint64_t now_ms)
 {
