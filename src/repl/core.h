@@ -120,6 +120,10 @@ void core_leader_died(struct core *c, uint64_t now_ms, uint64_t leader);
  */
 void core_stored(struct core *c, uint64_t now_ms, uint64_t index);
 
+/* Term and vote are durable after took_ms, and are told only now: unless a leader is known, the election's
+ * time begins anew. The owner need not tick until then. */
+void core_vote_stored(struct core *c, uint64_t now_ms, uint64_t took_ms);
+
 /* Append n >= 1 commands as leader. DKV_NOT_LEADER: not the leader, or handing over; nothing happened. */
 dkv_err core_submit(struct core *c, uint64_t now_ms, const struct slice *commands, size_t n) MUST_CHECK;
 

@@ -16,6 +16,11 @@
  * denied one: a vote is told when it is durable, and with slow disks each one would come when the next
  * election has begun, or find that its voter has just stood itself.
  *
+ * Such haste would spoil every election where a vote takes the disk longer than a pause. So no time counts
+ * while this replica's term and vote are on their way to the disk (core_vote_stored), and then it is calm for
+ * two to three times what they took, since the others' may take as long: it does not stand early, and passes
+ * over the pre-votes of all but its own candidate, or the loser of two would depose the winner.
+ *
  * A voter that begins and hears of no leader for EARLY_FRESH heartbeats stands then, by rank: when all began
  * together, as after a power cut, nobody has to wait for a timeout. And a leader that stepped down because it
  * did not hear from a majority stands soon: if it can be heard again, its followers may have taken its last
@@ -120,8 +125,10 @@ void core_leader_died(struct core *c, uint64_t now_ms, uint64_t leader)
 
 uint64_t core_early_deadline(const struct core *c)
 {
-    bool stands = c->early.at_ms != UINT64_MAX && !c->installing && c->raft.last_stored == core_last(c);
-    return stands ? c->early.at_ms : UINT64_MAX;
+    if (c->early.at_ms == UINT64_MAX || c->installing || c->raft.last_stored != core_last(c)) {
+        return UINT64_MAX;
+    }
+    return c->early.at_ms > c->calm_ms ? c->early.at_ms : c->calm_ms;
 }
 
 void guard_early(struct core *c)
@@ -159,13 +166,15 @@ void core_early_heard(struct core *c, const struct message *m)
     }
 }
 
-/* Whoever asks for a later term does not lead this one. */
-void core_early_asked(struct core *c, const struct message *m)
+bool core_early_asked(struct core *c, const struct message *m)
 {
-    if (core_guarded(c, GUARD_EARLY) && m->term > c->raft.current_term && c->raft.state == RAFT_FOLLOWER &&
-        c->raft.follower_state.current_leader.id == m->from) {
-        core_forget_leader(c);
+    if (!core_guarded(c, GUARD_EARLY) || m->term <= c->raft.current_term) {
+        return true;
     }
+    if (c->raft.state == RAFT_FOLLOWER && c->raft.follower_state.current_leader.id == m->from) {
+        core_forget_leader(c); /* whoever asks for a later term does not lead this one */
+    }
+    return !m->vote.pre_vote || c->now >= c->calm_ms || c->raft.voted_for == m->from;
 }
 
 static bool early_awaits_votes(const struct core *c)
@@ -188,13 +197,31 @@ static void early_give_time(struct core *c)
     }
 }
 
+static bool early_is_led(const struct core *c)
+{
+    return c->raft.state == RAFT_LEADER ||
+           (c->raft.state == RAFT_FOLLOWER && c->raft.follower_state.current_leader.id != 0);
+}
+
+void core_vote_stored(struct core *c, uint64_t now_ms, uint64_t took_ms)
+{
+    core_clock(c, now_ms);
+    if (early_is_led(c)) {
+        return;
+    }
+    uint64_t wait_ms = 2 * took_ms + rng_below(&c->rng, took_ms + 1); /* a write may be ahead of theirs */
+    uint64_t most_ms = 2 * c->config.election_ms;
+    c->calm_ms = c->now + (wait_ms < most_ms ? wait_ms : most_ms);
+    c->raft.election_timer_start = c->now;
+}
+
 void core_early_settle(struct core *c)
 {
     if (early_holds_dead(c)) {
         core_forget_leader(c);
     }
-    bool led = c->raft.state == RAFT_LEADER ||
-               (c->raft.state == RAFT_FOLLOWER && c->raft.follower_state.current_leader.id != 0);
+    bool led = early_is_led(c);
+    c->calm_ms = led ? 0 : c->calm_ms;
     c->early.fresh = c->early.fresh && !led;
     c->patience = led ? 0 : c->patience;
     early_give_time(c);

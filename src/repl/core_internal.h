@@ -54,6 +54,7 @@ struct core {
     uint64_t lead_entry; /* its first entry of that term; 0: none yet */
     uint64_t dropped;
     struct early early;
+    uint64_t calm_ms;    /* until then the votes of the last election may be on their way to the disks */
     uint64_t asked_term; /* the last one it asked votes for */
     unsigned patience;   /* how often it did so in vain since there was a leader, EARLY_PATIENCE at most */
     struct core_config config;
@@ -159,8 +160,10 @@ void guard_early(struct core *c);
 /* What it must hear of: an election that this replica votes in, an append, the end of every event. */
 void core_early_yield(struct core *c);
 void core_early_heard(struct core *c, const struct message *m);
-void core_early_asked(struct core *c, const struct message *m); /* for a vote */
 void core_early_settle(struct core *c);
+
+/* A request for a vote came. False: it is passed over, and its sender will ask again. */
+bool core_early_asked(struct core *c, const struct message *m);
 
 /* Before a tick that comes because the timer has run out. */
 void core_early_late(struct core *c);

@@ -265,7 +265,9 @@ static void core_receive_vote(struct core *c, const struct message *m)
         core_drop(c, m, "a vote for somebody else");
         return;
     }
-    core_early_asked(c, m);
+    if (!core_early_asked(c, m)) {
+        return;
+    }
     struct raft_message raw = core_raw_message(c, m, RAFT_REQUEST_VOTE);
     raw.request_vote = (struct raft_request_vote){
         .version = MESSAGE_FIELDS_VERSION,

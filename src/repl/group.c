@@ -59,6 +59,12 @@ static bool group_is_held(const struct group *g)
     return g->hold && (g->vote_dirty || g->vote_open || g->vote_batch > g->durable);
 }
 
+/* An election's time counts from when its votes are told, or on a slow disk it would be over before that. */
+static bool group_timer_stands(const struct group *g)
+{
+    return group_is_held(g) && g->shown.leader == 0;
+}
+
 static void group_emit(struct group *g, const struct message *m, bool urgent, struct effect *out)
 {
     buf_reset(&g->body);
@@ -187,6 +193,7 @@ void group_saved_in(struct group *g, uint64_t batch)
     ensure(g->vote_open || g->run_open || g->install_open);
     if (g->vote_open) {
         g->vote_batch = batch;
+        g->vote_ms = g->now;
     }
     if (g->run_open) {
         struct run *run = fifo_back(&g->runs);
@@ -274,12 +281,14 @@ void group_tick(struct group *g, uint64_t now_ms)
         g->notice_ms = UINT64_MAX;
         group_notice(g);
     }
-    core_tick(g->core, g->now);
+    if (!group_timer_stands(g)) {
+        core_tick(g->core, g->now);
+    }
 }
 
 uint64_t group_deadline(const struct group *g)
 {
-    uint64_t deadline = core_deadline(g->core);
+    uint64_t deadline = group_timer_stands(g) ? UINT64_MAX : core_deadline(g->core);
     return g->notice_ms < deadline ? g->notice_ms : deadline;
 }
 
@@ -296,7 +305,11 @@ void group_durable(struct group *g, uint64_t now_ms, uint64_t batch)
     if (batch <= g->durable) {
         return;
     }
+    bool stood = group_timer_stands(g);
     g->durable = batch;
+    if (stood && !group_timer_stands(g)) {
+        core_vote_stored(g->core, g->now, g->now - g->vote_ms);
+    }
     if (g->install_waits && g->install_batch <= batch) {
         g->install_waits = false;
         core_installed(g->core, g->now);

@@ -63,7 +63,8 @@ struct group {
     uint64_t term;
     uint64_t vote;
     bool vote_dirty;       /* term and vote are to be handed out */
-    uint64_t vote_batch;   /* the batch that carries them */
+    uint64_t vote_batch;   /* the batch that carries them, */
+    uint64_t vote_ms;      /* since then */
     bool vote_open;        /* handed out; group_saved_in() will name the batch */
     uint64_t persist_from; /* first index to be handed out */
     struct fifo runs;      /* of struct run: handed out, not known durable */

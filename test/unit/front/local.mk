@@ -19,6 +19,7 @@ test_front_SOURCES = \
 	test/unit/front/test_disks.c \
 	test/unit/front/test_door.c \
 	test/unit/front/test_drift.c \
+	test/unit/front/test_elections.c \
 	test/unit/front/test_flood.c \
 	test/unit/front/test_http.c \
 	test/unit/front/test_http_head.c \

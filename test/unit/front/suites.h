@@ -11,6 +11,7 @@ Suite *cursors_suite(void);
 Suite *disks_suite(void);
 Suite *drift_suite(void);
 Suite *door_suite(void);
+Suite *elections_suite(void);
 Suite *flood_suite(void);
 Suite *many_suite(void);
 Suite *metrics_suite(void);

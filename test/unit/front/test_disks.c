@@ -663,28 +663,6 @@ START_TEST(a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_lea
 }
 END_TEST
 
-START_TEST(leaders_stay_where_every_disk_is_slow)
-{
-    struct asked a;
-    begin(3, 0);
-    for (uint32_t i = 1; i <= 3; i++) {
-        world->hosts[i].write_ms = WORLD_ELECTION_MS * 3 / 4;
-    }
-    uint32_t leader = 0;
-    uint64_t term = 0;
-    for (int i = 0; i < 40; i++) {
-        put_at(1, "k", &a);
-        pass_ms(world, 500);
-        if (i == 10) { /* the first to notice may have left to one that had not noticed yet */
-            leader = world_leader(world, SHARD);
-            term = replica_status(node_replica(world->hosts[1].node, SHARD))->term;
-        }
-    }
-    ck_assert_uint_eq(world_leader(world, SHARD), leader);
-    ck_assert_uint_eq(replica_status(node_replica(world->hosts[1].node, SHARD))->term, term);
-}
-END_TEST
-
 static char reason[256];
 
 static void on_health(struct router_call *call, const struct reply *reply)
@@ -776,7 +754,6 @@ Suite *disks_suite(void)
     tcase_add_test(t, the_journal_keeps_its_files_for_reuse_until_the_disk_is_full);
     tcase_add_test(t, the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks);
     tcase_add_test(t, a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_leads);
-    tcase_add_test(t, leaders_stay_where_every_disk_is_slow);
     tcase_add_test(t, a_node_whose_last_write_fails_does_not_end_as_if_all_were_well);
     tcase_add_test(t, health_names_the_reason);
     tcase_add_test(t, a_node_that_refuses_puts_just_below_its_memory_limit_is_not_healthy);

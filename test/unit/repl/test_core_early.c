@@ -316,6 +316,58 @@ START_TEST(who_lost_to_another_candidate_stands_again_soon)
 }
 END_TEST
 
+/* Is that replica told that it would get the vote in term 3? */
+static bool would_vote(struct bench *b, uint64_t candidate)
+{
+    struct message m = {.kind = MESSAGE_VOTE,
+                        .group = 1,
+                        .from = candidate,
+                        .to = 1,
+                        .term = 3,
+                        .vote = {.candidate = candidate, .last_index = 1, .last_term = 1, .pre_vote = true}};
+    b->sent_n = 0;
+    core_receive(b->core, b->now, &m);
+    return b->sent_n > 0 && last_to(b, candidate)->vote_result.granted;
+}
+
+static void vote_for_3(struct bench *b, uint64_t took_ms)
+{
+    follow(b, "1V2V3V4V5V", 0);
+    core_leader_died(b->core, b->now, 2);
+    hear_3(b,
+           (struct message){.kind = MESSAGE_VOTE, .vote = {.candidate = 3, .last_index = 1, .last_term = 1}});
+    ck_assert_uint_eq(b->vote, 3);
+    b->now += took_ms;
+    core_vote_stored(b->core, b->now, took_ms);
+}
+
+START_TEST(who_has_voted_gives_the_other_disks_their_time_and_helps_no_rival)
+{
+    const uint64_t took_ms = 100;
+    struct bench b;
+    vote_for_3(&b, took_ms);
+    ck_assert_uint_ge(core_deadline(b.core), b.now + 2 * took_ms);
+    ck_assert_uint_le(core_deadline(b.core), b.now + 3 * took_ms);
+    ck_assert(!would_vote(&b, 4));
+    ck_assert(would_vote(&b, 3));
+    b.now += 3 * took_ms;
+    ck_assert(would_vote(&b, 4));
+    bench_end(&b);
+}
+END_TEST
+
+START_TEST(a_disk_that_stalled_once_costs_two_timeouts_at_most)
+{
+    struct bench b;
+    vote_for_3(&b, 60ull * ELECTION_MS);
+    ck_assert_uint_ge(core_deadline(b.core), b.now + ELECTION_MS);
+    ck_assert_uint_le(core_deadline(b.core), b.now + 2ull * ELECTION_MS);
+    b.now += 2ull * ELECTION_MS;
+    ck_assert(would_vote(&b, 4));
+    bench_end(&b);
+}
+END_TEST
+
 START_TEST(a_new_leader_is_not_disturbed)
 {
     struct bench b;
@@ -416,6 +468,8 @@ Suite *core_early_suite(void)
     tcase_add_test(t, who_stands_in_vain_when_its_timer_ran_out_stands_again_soon);
     tcase_add_test(t, votes_that_nobody_denies_have_the_whole_timeout);
     tcase_add_test(t, who_lost_to_another_candidate_stands_again_soon);
+    tcase_add_test(t, who_has_voted_gives_the_other_disks_their_time_and_helps_no_rival);
+    tcase_add_test(t, a_disk_that_stalled_once_costs_two_timeouts_at_most);
     tcase_add_test(t, a_new_leader_is_not_disturbed);
     tcase_add_test(t, a_leader_that_is_heard_again_is_not_dead);
     tcase_add_test(t, a_snapshot_of_the_dead_leader_does_not_bring_it_back);
