@@ -6,7 +6,7 @@
  * and so it has every committed entry there is. With fewer, what only the missing ones have stored cannot be
  * known. A log of a damaged journal does not count for that majority; if it is chosen, the loss is unknown.
  *
- * A directory that its node gave up (the newest map here says that the node has another life) has no say: it
+ * A directory that its node gave up (the newest map here says that the node has a later life) has no say: it
  * is as if it was missing. So is a log that needs a snapshot which cannot be read. */
 #ifndef DKV_RECOVER_PLAN_H
 #define DKV_RECOVER_PLAN_H

@@ -9,7 +9,8 @@ cluster_init "$@"
 chaos() { "$BIN/dkvctl" chaos "$@" --out "$DIR/out"; }
 faults() { sed -nE 's/^ *([0-9]+)\.[0-9] s  ([a-z-]+ n[n0-9,]*) .*/\2/p' <<<"$1"; } # OUTPUT: name and nodes of each
 
-expect 0 chaos run --seconds 12 --seed 7 --faults kill,kill-all,pause,partition,one-way
+# The variable is for dkvctl cluster: were it heeded, this would be refused like --dir with a partition below.
+DKVCTL_DIR=$DIR expect 0 chaos run --seconds 12 --seed 7 --faults kill,kill-all,pause,partition,one-way
 [[ $OUT == *'good: nothing acknowledged was lost'* ]] || fail "no verdict: $OUT"
 first=$(faults "$OUT")
 [[ $(wc -l <<<"$first") -ge 2 ]] || fail "no faults: $OUT"

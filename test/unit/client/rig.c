@@ -16,7 +16,7 @@ static struct address rig_address(size_t i)
 
 static void rig_begin(struct rig *r, const struct client_config *with)
 {
-    struct address endpoints[RIG_ENDPOINTS];
+    struct address endpoints[CLIENT_ENDPOINTS_MAX];
     struct client_config config = *with;
     *r = (struct rig){.now_ms = 1000, .node_ahead_ms = RIG_NODE_AHEAD_MS, .wake_ms = UINT64_MAX};
     for (size_t i = 0; i < config.endpoint_count; i++) {

@@ -422,6 +422,25 @@ START_TEST(silent_endpoints_are_not_waited_for_one_after_the_other)
 }
 END_TEST
 
+START_TEST(there_is_a_connection_for_each_of_the_most_endpoints)
+{
+    struct rig r;
+    struct probe p = {.call = {.request = {.op = OP_GET, .key = slice_str("k")}, .cb = probe_on_reply}};
+    bool dialed[CLIENT_ENDPOINTS_MAX] = {false};
+    rig_init_direct(&r, CLIENT_ENDPOINTS_MAX, false);
+    client_core_call(&r.core, &p.call, r.now_ms);
+    rig_tick(&r);
+    rig_pass(&r, CLIENT_GRACE_MS + 1);
+    for (size_t i = 0; i < CLIENT_CONNS; i++) {
+        dialed[r.conns[i].endpoint] |= r.conns[i].open;
+    }
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
+        ck_assert(dialed[i]);
+    }
+    rig_fini(&r);
+}
+END_TEST
+
 START_TEST(when_home_breaks_a_connection_that_stands_is_home)
 {
     struct town t;
@@ -577,6 +596,7 @@ Suite *direct_suite(void)
     tcase_add_loop_test(t, so_it_does_wherever_home_has_been_before, 0, 3);
     tcase_add_test(t, a_call_that_was_refused_does_not_wait_long_for_a_silent_home);
     tcase_add_test(t, silent_endpoints_are_not_waited_for_one_after_the_other);
+    tcase_add_test(t, there_is_a_connection_for_each_of_the_most_endpoints);
     tcase_add_test(t, when_home_breaks_a_connection_that_stands_is_home);
     tcase_add_test(t, a_newer_map_is_asked_for_but_not_all_the_time);
     tcase_add_test(t, reads_that_any_replica_may_answer_stay_at_home_if_it_has_one);
