@@ -46,6 +46,7 @@ enum core_guard {
     GUARD_PRE_VOTE = 27,    /* every new election begins with a pre-vote */
     GUARD_CAUGHT_UP = 28,   /* the next leader is told to stand when it has the whole log */
     GUARD_NEW_HEIR = 29,    /* it stands though it has not heard of that leader since it started */
+    GUARD_OLD_GRANT = 30,   /* a pre-vote counts for the term it was granted for */
 };
 
 /* What stands for the entries up to index. All zero: none. */

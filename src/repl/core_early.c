@@ -16,10 +16,12 @@
  * denied one: a vote is told when it is durable, and with slow disks each one would come when the next
  * election has begun, or find that its voter has just stood itself.
  *
- * Such haste would spoil every election where a vote takes the disk longer than a pause. So no time counts
- * while this replica's term and vote are on their way to the disk (core_vote_stored), and then it is calm for
- * two to three times what they took, since the others' may take as long: it does not stand early, and passes
- * over the pre-votes of all but its own candidate, or the loser of two would depose the winner.
+ * Such haste would spoil every election where disks or links take longer than a pause. So no time counts while
+ * this replica's term and vote are on their way to the disk (core_vote_stored). Then it is calm for as long as
+ * the votes of others should take, judged by its own write and by the first answer to its pre-vote: it does
+ * not stand early, and passes over the pre-votes of all but its own candidate, or the loser of two would
+ * depose the winner. And where ranks are too close for the links, so that two ask at once and would both vote
+ * for themselves, the worse one makes no use of what it is granted for half a timeout.
  *
  * A voter that begins and hears of no leader for EARLY_FRESH heartbeats stands then, by rank: when all began
  * together, as after a power cut, nobody has to wait for a timeout. And a leader that stepped down because it
@@ -93,7 +95,7 @@ static void early_begin(struct core *c, uint64_t dead, uint64_t at_ms)
                               .term = c->raft.current_term,
                               .denied = c->early.denied,
                               .until_ms = raft_timeout(&c->raft),
-                              .pause_ms = EARLY_PAUSE_MS << c->patience};
+                              .pause_ms = EARLY_PAUSE_MS << c->vacancy.patience};
     c->early.at_ms = at_ms < c->early.until_ms ? at_ms : c->early.until_ms;
 }
 
@@ -128,7 +130,7 @@ uint64_t core_early_deadline(const struct core *c)
     if (c->early.at_ms == UINT64_MAX || c->installing || c->raft.last_stored != core_last(c)) {
         return UINT64_MAX;
     }
-    return c->early.at_ms > c->calm_ms ? c->early.at_ms : c->calm_ms;
+    return c->early.at_ms > c->vacancy.calm_ms ? c->early.at_ms : c->vacancy.calm_ms;
 }
 
 void guard_early(struct core *c)
@@ -166,6 +168,16 @@ void core_early_heard(struct core *c, const struct message *m)
     }
 }
 
+/* Of two that ask for pre-votes at the same time: the one with the newer log, or else the lower id. */
+static bool early_is_better(const struct core *c, const struct message *m)
+{
+    uint64_t last = core_last(c);
+    if (m->vote.last_term != core_term_at(c, last)) {
+        return m->vote.last_term > core_term_at(c, last);
+    }
+    return m->vote.last_index != last ? m->vote.last_index > last : m->from < c->config.self;
+}
+
 bool core_early_asked(struct core *c, const struct message *m)
 {
     if (!core_guarded(c, GUARD_EARLY) || m->term <= c->raft.current_term) {
@@ -174,7 +186,32 @@ bool core_early_asked(struct core *c, const struct message *m)
     if (c->raft.state == RAFT_FOLLOWER && c->raft.follower_state.current_leader.id == m->from) {
         core_forget_leader(c); /* whoever asks for a later term does not lead this one */
     }
-    return !m->vote.pre_vote || c->now >= c->calm_ms || c->raft.voted_for == m->from;
+    if (!m->vote.pre_vote) {
+        return true;
+    }
+    if (c->now < c->vacancy.calm_ms && c->raft.voted_for != m->from) {
+        return false;
+    }
+    if (c->raft.state == RAFT_CANDIDATE && c->vacancy.deferred_term != m->term && early_is_better(c, m)) {
+        c->vacancy.deferred_term = m->term; /* once: that one may not hear the answers */
+        c->vacancy.deferred_ms = c->now + c->config.election_ms / 2;
+    }
+    return true;
+}
+
+bool core_early_answered(struct core *c, const struct message *m)
+{
+    struct vacancy *v = &c->vacancy;
+    if (v->stood_ms != 0 && !v->answered) {
+        uint64_t waited_ms = c->now - v->stood_ms;
+        v->answered = true;
+        v->trip_ms = waited_ms < c->config.election_ms / 2 ? waited_ms : 0; /* so long is no link */
+    }
+    if (!m->vote_result.granted && !m->vote_result.pre_vote) {
+        c->early.denied = m->term;
+    }
+    bool defers = m->term == v->deferred_term && c->now < v->deferred_ms;
+    return !(defers && m->vote_result.granted && m->vote_result.pre_vote);
 }
 
 static bool early_awaits_votes(const struct core *c)
@@ -184,8 +221,9 @@ static bool early_awaits_votes(const struct core *c)
 
 void core_early_late(struct core *c)
 {
-    if (early_awaits_votes(c) && c->patience < EARLY_PATIENCE) {
-        c->patience++;
+    c->vacancy.stood_ms = c->vacancy.stood_ms == 0 ? c->now : c->vacancy.stood_ms;
+    if (early_awaits_votes(c) && c->vacancy.patience < EARLY_PATIENCE) {
+        c->vacancy.patience++;
     }
 }
 
@@ -193,7 +231,7 @@ static void early_give_time(struct core *c)
 {
     if (early_awaits_votes(c) && c->asked_term != c->raft.current_term) {
         c->asked_term = c->raft.current_term;
-        c->raft.candidate_state.randomized_election_timeout <<= c->patience;
+        c->raft.candidate_state.randomized_election_timeout <<= c->vacancy.patience;
     }
 }
 
@@ -209,9 +247,10 @@ void core_vote_stored(struct core *c, uint64_t now_ms, uint64_t took_ms)
     if (early_is_led(c)) {
         return;
     }
-    uint64_t wait_ms = 2 * took_ms + rng_below(&c->rng, took_ms + 1); /* a write may be ahead of theirs */
+    uint64_t answer_ms = c->vacancy.trip_ms + took_ms;
+    uint64_t wait_ms = answer_ms + took_ms + rng_below(&c->rng, answer_ms + 1); /* a write may be ahead */
     uint64_t most_ms = 2 * c->config.election_ms;
-    c->calm_ms = c->now + (wait_ms < most_ms ? wait_ms : most_ms);
+    c->vacancy.calm_ms = c->now + (wait_ms < most_ms ? wait_ms : most_ms);
     c->raft.election_timer_start = c->now;
 }
 
@@ -221,15 +260,14 @@ void core_early_settle(struct core *c)
         core_forget_leader(c);
     }
     bool led = early_is_led(c);
-    c->calm_ms = led ? 0 : c->calm_ms;
     c->early.fresh = c->early.fresh && !led;
-    c->patience = led ? 0 : c->patience;
+    c->vacancy = led ? (struct vacancy){0} : c->vacancy;
     early_give_time(c);
     if (led || (c->early.dead == 0 && !early_stands_in_vain(c) && !early_is_alone(c))) {
         c->early.at_ms = UINT64_MAX;
     } else if (core_guarded(c, GUARD_EARLY) && c->early.at_ms == UINT64_MAX &&
                raft_role(&c->raft) == RAFT_VOTER) {
-        uint64_t pause = EARLY_PAUSE_MS << c->patience;
+        uint64_t pause = EARLY_PAUSE_MS << c->vacancy.patience;
         early_begin(c, 0, c->now + pause + rng_below(&c->rng, pause + 1));
     }
 }

@@ -44,6 +44,17 @@ struct early {
     uint64_t pause_ms; /* before the next one */
 };
 
+/* What the elections since there was a leader have taught; all zero while there is one. */
+struct vacancy {
+    uint64_t stood_ms;      /* when this replica first stood, 0: it has not; */
+    bool answered;          /* somebody answered, */
+    uint64_t trip_ms;       /* after so long: the way there and back; 0: not known */
+    uint64_t calm_ms;       /* until then the votes of the last election may be on their way */
+    uint64_t deferred_term; /* for which a better one stood at the same time, */
+    uint64_t deferred_ms;   /* who has until then to get its votes */
+    unsigned patience;      /* how often it asked for votes in vain, EARLY_PATIENCE at most */
+};
+
 struct core {
     uint64_t now;
     uint64_t commit;     /* own, never goes back */
@@ -54,9 +65,8 @@ struct core {
     uint64_t lead_entry; /* its first entry of that term; 0: none yet */
     uint64_t dropped;
     struct early early;
-    uint64_t calm_ms;    /* until then the votes of the last election may be on their way to the disks */
+    struct vacancy vacancy;
     uint64_t asked_term; /* the last one it asked votes for */
-    unsigned patience;   /* how often it did so in vain since there was a leader, EARLY_PATIENCE at most */
     struct core_config config;
     struct raft raft;
     struct rng rng;                /* for early */
@@ -162,8 +172,9 @@ void core_early_yield(struct core *c);
 void core_early_heard(struct core *c, const struct message *m);
 void core_early_settle(struct core *c);
 
-/* A request for a vote came. False: it is passed over, and its sender will ask again. */
+/* A request for a vote came, or the answer to one. False: it is passed over, as if it was lost. */
 bool core_early_asked(struct core *c, const struct message *m);
+bool core_early_answered(struct core *c, const struct message *m);
 
 /* Before a tick that comes because the timer has run out. */
 void core_early_late(struct core *c);

@@ -20,14 +20,14 @@ static const struct {
     const char *name;
     enum core_guard guard;
 } guards[] = {
-    {"G1", GUARD_SPLIT},          {"G2", GUARD_CONFIRM},      {"G3", GUARD_OWN_ENTRY},
-    {"G4", GUARD_TRIM},           {"G5", GUARD_STALE_REJECT}, {"G7", GUARD_INSTALLING},
-    {"G8", GUARD_HOLD},           {"G9", GUARD_VOTE_RESULT},  {"G13", GUARD_DENIED_TERM},
-    {"G14", GUARD_NON_VOTER},     {"G16", GUARD_STALE_TERM},  {"sole-voter", GUARD_SOLE_VOTER},
-    {"timer", GUARD_TIMER},       {"commit", GUARD_COMMIT},   {"hint", GUARD_HINT},
-    {"order", GUARD_ORDER},       {"first", GUARD_FIRST},     {"own-vote", GUARD_OWN_VOTE},
-    {"pre-vote", GUARD_PRE_VOTE}, {"G17", GUARD_EARLY},       {"caught-up", GUARD_CAUGHT_UP},
-    {"new-heir", GUARD_NEW_HEIR},
+    {"G1", GUARD_SPLIT},          {"G2", GUARD_CONFIRM},          {"G3", GUARD_OWN_ENTRY},
+    {"G4", GUARD_TRIM},           {"G5", GUARD_STALE_REJECT},     {"G7", GUARD_INSTALLING},
+    {"G8", GUARD_HOLD},           {"G9", GUARD_VOTE_RESULT},      {"G13", GUARD_DENIED_TERM},
+    {"G14", GUARD_NON_VOTER},     {"G16", GUARD_STALE_TERM},      {"sole-voter", GUARD_SOLE_VOTER},
+    {"timer", GUARD_TIMER},       {"commit", GUARD_COMMIT},       {"hint", GUARD_HINT},
+    {"order", GUARD_ORDER},       {"first", GUARD_FIRST},         {"own-vote", GUARD_OWN_VOTE},
+    {"pre-vote", GUARD_PRE_VOTE}, {"G17", GUARD_EARLY},           {"caught-up", GUARD_CAUGHT_UP},
+    {"new-heir", GUARD_NEW_HEIR}, {"old-grant", GUARD_OLD_GRANT},
 };
 
 static void seed_child(seed_fn run, const void *options, int out, size_t bytes)

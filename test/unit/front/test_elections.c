@@ -1,4 +1,4 @@
-/* test_elections.c - who leads, and how soon, where every disk is slow: whole nodes in virtual time. */
+/* test_elections.c - who leads, and how soon, where every disk is slow or every link long: whole nodes in virtual time. */
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
@@ -10,11 +10,12 @@
 static struct world *world;
 static struct asked writers[NODES_TOP + 1][SHARDS];
 
-static void begin(uint64_t seed, uint32_t nodes)
+static void begin(uint64_t seed, uint32_t nodes, uint64_t link_ms)
 {
     world = world_new(seed, nodes, nodes, SHARDS);
     net_sim_calm(world->net);
     for (uint32_t i = 1; i <= nodes; i++) {
+        net_sim_move(world->net, i, link_ms / 2);
         world_start(world, i);
         for (uint32_t k = 0; k < SHARDS; k++) {
             writers[i][k].done = true;
@@ -62,7 +63,7 @@ static uint64_t ms_until_led(uint64_t write_ms)
     uint64_t since_ms = begun_ms;
     uint64_t term = 0;
     while (term == 0 || world->now_ms < since_ms + 4 * write_ms + 2 * WORLD_ELECTION_MS) {
-        ck_assert_msg(world->now_ms < begun_ms + 100 * write_ms, "no leader stays");
+        ck_assert_msg(world->now_ms < begun_ms + 30000, "no leader stays");
         work_ms(5);
         if (term_led(SHARD) != term) {
             term = term_led(SHARD);
@@ -78,26 +79,29 @@ static uint64_t ms_until_led(uint64_t write_ms)
 static const struct {
     uint32_t nodes;
     uint64_t write_ms;
-    uint64_t writes; /* on average */
+    uint64_t link_ms; /* each way */
+    uint64_t most_ms; /* on average */
 } failovers[] = {
-    {3, 50, 8},
-    {5, 50, 8},
-    {5, WORLD_ELECTION_MS * 3 / 2, 20},
+    {3, 50, 0, 400},
+    {5, 50, 0, 400},
+    {5, WORLD_ELECTION_MS * 3 / 2, 0, 9000},
+    {3, 2, 20, 240},
+    {5, 2, 20, 240},
 };
 
-START_TEST(a_dead_leader_is_followed_after_a_few_writes)
+START_TEST(a_dead_leader_is_followed_after_a_few_writes_and_round_trips)
 {
     uint64_t write_ms = failovers[_i].write_ms;
     uint64_t sum_ms = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        begin(seed, failovers[_i].nodes);
+        begin(seed, failovers[_i].nodes, failovers[_i].link_ms);
         slow_down(write_ms);
         work_ms(4 * write_ms + 7 * seed);
         world_kill(world, world_leader(world, SHARD), false);
         sum_ms += ms_until_led(write_ms);
         world_free(world);
     }
-    ck_assert_uint_le(sum_ms / SEEDS, failovers[_i].writes * write_ms);
+    ck_assert_uint_le(sum_ms / SEEDS, failovers[_i].most_ms);
 }
 END_TEST
 
@@ -106,7 +110,7 @@ START_TEST(leaders_stay_where_every_disk_is_slow)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         uint64_t terms[SHARDS + 1];
-        begin(seed, 3);
+        begin(seed, 3, 0);
         for (uint32_t shard = 0; shard <= SHARDS; shard++) {
             terms[shard] = term_led(shard);
         }
@@ -127,7 +131,7 @@ Suite *elections_suite(void)
     Suite *s = suite_create("elections");
     TCase *t = tcase_create("elections");
     tcase_set_timeout(t, 60);
-    tcase_add_loop_test(t, a_dead_leader_is_followed_after_a_few_writes, 0,
+    tcase_add_loop_test(t, a_dead_leader_is_followed_after_a_few_writes_and_round_trips, 0,
                         sizeof failovers / sizeof failovers[0]);
     tcase_add_test(t, leaders_stay_where_every_disk_is_slow);
     suite_add_tcase(s, t);

@@ -423,9 +423,11 @@ START_TEST(what_exec_keeps_until_its_answer_counts)
     memset(buf_extend(&lines, 50000), 'v', 50000);
     buf_put_text(&lines, "\nSET {t}k 1\nEXEC\n");
     guest_send(&guest, buf_slice(&lines));
-    hall_pass(&hall, 1);
     const struct conn *c = guest.at_door->owner;
-    ck_assert_uint_gt(c->inflight, 0);
+    for (unsigned ms = 0; c->inflight == 0; ms++) { /* the network takes its time */
+        ck_assert_uint_lt(ms, 1000);
+        hall_pass(&hall, 1);
+    }
     ck_assert_uint_gt(c->inflight_bytes, 50000);
     buf_fini(&lines);
 }

@@ -8,6 +8,9 @@
 #define JITTER_MS 5u
 #define PAUSE_MS  20u
 
+static const struct message pre_vote_granted = {.kind = MESSAGE_VOTE_RESULT,
+                                                .vote_result = {.granted = true, .pre_vote = true}};
+
 static void follow(struct bench *b, const char *members, uint32_t guards_off)
 {
     bench_start(b, 1, 1, members, guards_off);
@@ -289,8 +292,7 @@ START_TEST(votes_that_nobody_denies_have_the_whole_timeout)
     follow(&b, "1V2V3V", 0);
     tick_at_deadline(&b);
     uint64_t since = b.now;
-    hear_3(&b,
-           (struct message){.kind = MESSAGE_VOTE_RESULT, .vote_result = {.granted = true, .pre_vote = true}});
+    hear_3(&b, pre_vote_granted);
     while (b.now < since + ELECTION_MS) {
         ck_assert_uint_eq(term_now(&b), 2);
         tick_at_deadline(&b);
@@ -305,8 +307,7 @@ START_TEST(who_lost_to_another_candidate_stands_again_soon)
     struct bench b;
     follow(&b, "1V2V3V", 0);
     tick_at_deadline(&b);
-    hear_3(&b,
-           (struct message){.kind = MESSAGE_VOTE_RESULT, .vote_result = {.granted = true, .pre_vote = true}});
+    hear_3(&b, pre_vote_granted);
     hear_3(&b, (struct message){.kind = MESSAGE_VOTE_RESULT});
     ck_assert_uint_le(core_deadline(b.core), b.now + 2ull * PAUSE_MS);
     tick_at_deadline(&b);
@@ -365,6 +366,69 @@ START_TEST(a_disk_that_stalled_once_costs_two_timeouts_at_most)
     b.now += 2ull * ELECTION_MS;
     ck_assert(would_vote(&b, 4));
     bench_end(&b);
+}
+END_TEST
+
+START_TEST(the_way_of_the_first_answer_is_waited_for_too)
+{
+    const uint64_t trip_ms = 150;
+    struct bench b;
+    follow(&b, "1V2V3V", 0);
+    core_leader_died(b.core, b.now, 2);
+    tick_at_deadline(&b);
+    b.now += trip_ms;
+    hear_3(&b, pre_vote_granted);
+    ck_assert_uint_eq(term_now(&b), 2);
+    core_vote_stored(b.core, b.now, 0);
+    ck_assert_uint_ge(core_deadline(b.core), b.now + trip_ms);
+    ck_assert_uint_le(core_deadline(b.core), b.now + 2 * trip_ms);
+    bench_end(&b);
+}
+END_TEST
+
+/* Replica 3 has the higher id, so it is the better one only by its log. */
+START_TEST(of_two_that_stand_at_once_the_worse_one_defers_for_a_while)
+{
+    bool is_worse = _i == 1;
+    struct bench b;
+    follow(&b, "1V2V3V", 0);
+    core_leader_died(b.core, b.now, 2);
+    tick_at_deadline(&b);
+    struct message asks = {
+        .kind = MESSAGE_VOTE,
+        .vote = {.candidate = 3, .last_index = 1 + is_worse, .last_term = 1, .pre_vote = true}};
+    hear_3(&b, asks);
+    hear_3(&b, pre_vote_granted);
+    ck_assert_uint_eq(term_now(&b), is_worse ? 1 : 2);
+    if (is_worse) {
+        b.now += ELECTION_MS / 2;
+        hear_3(&b, asks); /* in vain, as it seems */
+        hear_3(&b, pre_vote_granted);
+        ck_assert_uint_eq(term_now(&b), 2);
+    }
+    bench_end(&b);
+}
+END_TEST
+
+static bool late_grant_begins_a_term(uint32_t guards_off)
+{
+    struct bench b;
+    follow(&b, "1V2V3V", guards_off);
+    tick_at_deadline(&b);
+    hear_3(&b,
+           (struct message){.kind = MESSAGE_VOTE, .vote = {.candidate = 3, .last_index = 1, .last_term = 1}});
+    tick_at_deadline(&b);
+    ck_assert_uint_eq(last_to(&b, 3)->term, 3);
+    hear_3(&b, pre_vote_granted); /* for term 2 */
+    bool bug = term_now(&b) != 2;
+    bench_end(&b);
+    return bug;
+}
+
+START_TEST(a_pre_vote_counts_for_its_own_term_alone) /* B25 */
+{
+    ck_assert(!late_grant_begins_a_term(0));
+    ck_assert(bug_shows(late_grant_begins_a_term, GUARD_OLD_GRANT));
 }
 END_TEST
 
@@ -470,6 +534,9 @@ Suite *core_early_suite(void)
     tcase_add_test(t, who_lost_to_another_candidate_stands_again_soon);
     tcase_add_test(t, who_has_voted_gives_the_other_disks_their_time_and_helps_no_rival);
     tcase_add_test(t, a_disk_that_stalled_once_costs_two_timeouts_at_most);
+    tcase_add_test(t, the_way_of_the_first_answer_is_waited_for_too);
+    tcase_add_loop_test(t, of_two_that_stand_at_once_the_worse_one_defers_for_a_while, 0, 2);
+    tcase_add_test(t, a_pre_vote_counts_for_its_own_term_alone);
     tcase_add_test(t, a_new_leader_is_not_disturbed);
     tcase_add_test(t, a_leader_that_is_heard_again_is_not_dead);
     tcase_add_test(t, a_snapshot_of_the_dead_leader_does_not_bring_it_back);
