@@ -135,7 +135,7 @@ static void reads_stray(struct router_call *call)
             return;
         }
         if (router_ask_another(call, call->strays, reads_on_forwarded)) {
-            call->forward.led = reads_want_now(call) ? call->shard : 0;
+            call->forward.as_leader = reads_want_now(call);
             return;
         }
     }

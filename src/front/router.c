@@ -308,7 +308,8 @@ bool router_send(struct router_call *call, uint32_t to, uint64_t deadline_ms, fo
         .node = to,
         .request = call->request,
         .deadline_ms = deadline_ms,
-        .led = once_repeats(call) || is_copy ? call->shard : 0,
+        .as_leader = once_repeats(call) || is_copy || call->request.op == OP_REPLACE,
+        .shard = call->shard,
         .cb = cb,
     };
     router_enter(call, STAGE_NODE);

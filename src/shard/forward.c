@@ -154,7 +154,7 @@ void forwards_moved(struct forwards *fs, uint32_t shard, uint32_t leader, uint64
 {
     for (uint32_t i = 0; fs->waiting > 0 && i < fs->slot_count; i++) {
         struct forward *f = fs->slots[i].forward;
-        if (f == NULL || f->led != shard || f->node == leader) {
+        if (f == NULL || !f->as_leader || f->shard != shard || f->node == leader) {
             continue;
         }
         uint64_t end_ms = now_ms + (op_is_change(f->request.op) ? FORWARD_MOVED_MS : 0);

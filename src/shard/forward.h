@@ -22,8 +22,9 @@ struct forward {
     struct request request; /* in: alive until forward_send returned */
     uint64_t deadline_ms;   /* in */
     uint64_t sooner_ms; /* in: the other node is to answer by then already, but is waited for; 0: no such */
-    uint32_t led;  /* in: a shard; when another node comes to lead it, no long answer is awaited; 0: none */
-    forward_cb cb; /* in */
+    bool as_leader;     /* in: when another node comes to lead that shard, no long answer is awaited */
+    uint32_t shard;     /* in */
+    forward_cb cb;      /* in */
 };
 
 /* boot: random, of this start; what is answered to a former life of this node is not taken for an answer to

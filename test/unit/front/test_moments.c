@@ -192,6 +192,29 @@ START_TEST(a_new_leader_says_in_time_that_a_node_is_silent)
 }
 END_TEST
 
+START_TEST(a_new_leader_of_the_map_cuts_no_request_short)
+{
+    struct world *w = running_slowly();
+    struct request index = {.op = OP_READ_INDEX, .shard = SHARD};
+    struct asked a = {.call = {.request = index, .cb = asked_done}};
+    uint32_t far = settled_leader(w);
+    uint32_t near = node_as(HEIR, far);
+    uint32_t third = node_as(THIRD, far);
+    uint32_t map_leader = world_leader(w, 0);
+    ck_assert(map_leader == near || node_transfer(w->hosts[map_leader].node, 0, near) == DKV_OK);
+    pass_ms(w, WORLD_ELECTION_MS);
+    net_sim_move(w->net, far, HAND_OVER_MS);
+    router_submit(w->hosts[near].router, &a.call);
+    ck_assert_int_eq(node_transfer(w->hosts[near].node, 0, third), DKV_OK);
+    pass_ms(w, WORLD_ELECTION_MS);
+    ck_assert_uint_eq(world_leader(w, 0), third);
+    ck_assert(a.done);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    ck_assert_uint_eq(a.call.attempts, 1);
+    world_free(w);
+}
+END_TEST
+
 /* ---- a frozen leader ---------------------------------------------------------------------------------- */
 
 /* Its connections stand, so what only a leader does is passed to it. No client is there to ask again. */
@@ -219,6 +242,22 @@ static void ask_frozen_leader(struct world *w, enum part asked, enum op op, unsi
     said_fini(&s);
 }
 
+/* It cannot be repeated, but need not wait for its deadline. */
+START_TEST(a_replacement_that_went_to_a_frozen_leader_ends_with_the_election)
+{
+    struct world *w = running_slowly();
+    struct request replace = {.op = OP_REPLACE, .key = slice_str("n4"), .timeout_ms = FREEZE_MS};
+    struct asked a;
+    uint32_t frozen = world_leader(w, 0);
+    uint64_t begin_ms = w->now_ms;
+    world_sleep(w, frozen, FREEZE_MS);
+    ask(w, node_as(HEIR, frozen), &replace, &a);
+    ck_assert_int_eq(a.reply.err, DKV_UNKNOWN);
+    ck_assert_uint_le(w->now_ms - begin_ms, UINT64_C(3) * WORLD_ELECTION_MS);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(what_a_frozen_leader_was_asked_is_asked_of_the_next)
 {
     struct world *w = running_slowly();
@@ -239,6 +278,8 @@ Suite *moments_suite(void)
     tcase_add_loop_test(t, everything_is_served_at_any_moment_of_a_failover, 0, OLD_LEADER);
     tcase_add_loop_test(t, a_transfer_has_the_last_word_at_any_moment_of_a_hand_over, 0, PARTS);
     tcase_add_loop_test(t, a_new_leader_says_in_time_that_a_node_is_silent, 0, 2);
+    tcase_add_test(t, a_new_leader_of_the_map_cuts_no_request_short);
+    tcase_add_test(t, a_replacement_that_went_to_a_frozen_leader_ends_with_the_election);
     tcase_add_loop_test(t, what_a_frozen_leader_was_asked_is_asked_of_the_next, 0, OLD_LEADER);
     suite_add_tcase(s, t);
     return s;
