@@ -7,6 +7,10 @@
 #include "base/mem.h"
 #include "front/router_internal.h"
 
+#define GATHER_SLOW_MS     5u          /* a part that takes so long has waited for something */
+#define GATHER_LARGE_BYTES (32u << 10) /* of an answer */
+#define GATHER_GROWTH      3u          /* more parts for each such one */
+
 struct part {
     struct router_call call;
     struct gather *gather;
@@ -23,7 +27,6 @@ struct gather {
     uint32_t asked;   /* parts on their way */
     uint32_t answers; /* good ones */
     bool repeated;    /* all of them were to second copies */
-    struct part parts[GATHER_PARTS_MAX];
 };
 
 static void gather_on_part(struct router_call *call, const struct reply *reply);
@@ -39,7 +42,17 @@ static void gather_ask(struct gather *g, struct part *part)
     buf_reset(&part->keep);
     g->rules->ask(g->ctx, part->index, &part->call.request, &part->keep);
     g->asked++;
+    g->call->router->parts++;
     router_submit(g->call->router, &part->call);
+}
+
+/* Ask more, until so many are on their way, or as many as there is memory for. */
+static void gather_widen(struct gather *g, uint32_t width)
+{
+    struct part *part;
+    while (g->asked < width && g->next < g->n && (part = mem_zalloc(1, sizeof *part)) != NULL) {
+        gather_ask(g, part);
+    }
 }
 
 static void gather_answer(struct gather *g)
@@ -67,9 +80,6 @@ static void gather_finish(struct gather *g)
         gather_answer(g);
     }
     g->rules->release(g->ctx);
-    for (uint32_t i = 0; i < GATHER_PARTS_MAX; i++) {
-        buf_fini(&g->parts[i].keep);
-    }
     mem_free(g);
 }
 
@@ -91,19 +101,39 @@ static void gather_time(struct gather *g, const struct router_call *part)
     }
 }
 
+/* How many shall be on their way after this one, which still counts. */
+static uint32_t gather_width(const struct gather *g, const struct router_call *part,
+                             const struct reply *reply)
+{
+    const struct router *r = part->router;
+    if (reply->value.len > GATHER_LARGE_BYTES || r->parts > GATHER_PARTS_WIDE) {
+        return g->asked > GATHER_PARTS ? g->asked - 1 : g->asked;
+    }
+    bool grows =
+        router_now(r) - part->came_ms >= GATHER_SLOW_MS && r->parts + GATHER_GROWTH <= GATHER_PARTS_WIDE;
+    return grows ? g->asked + GATHER_GROWTH : g->asked;
+}
+
 static void gather_on_part(struct router_call *call, const struct reply *reply)
 {
     struct part *part = CONTAINER(call, struct part, call);
     struct gather *g = part->gather;
+    uint32_t width = gather_width(g, call, reply);
     gather_time(g, call);
     g->asked--;
+    call->router->parts--;
     gather_add(g, call, reply);
     if (!g->rules->take(g->ctx, part->index, reply)) {
         g->next = g->n;
     }
-    if (g->next < g->n) {
+    if (g->next < g->n && g->asked < width) {
         gather_ask(g, part);
-    } else if (g->asked == 0) {
+        gather_widen(g, width);
+        return;
+    }
+    buf_fini(&part->keep);
+    mem_free(part);
+    if (g->asked == 0) {
         gather_finish(g);
     }
 }
@@ -111,19 +141,17 @@ static void gather_on_part(struct router_call *call, const struct reply *reply)
 void gather_start(struct router_call *call, uint32_t n, const struct gather_rules *rules, void *ctx)
 {
     ensure(n > 0);
-    struct gather *g = mem_zalloc(1, sizeof *g);
-    if (g == NULL) {
+    struct gather *g = mem_alloc(sizeof *g);
+    if (g != NULL) {
+        *g = (struct gather){.call = call, .rules = rules, .ctx = ctx, .n = n};
+        gather_widen(g, GATHER_PARTS);
+    }
+    if (g == NULL || g->asked == 0) {
+        mem_free(g);
         rules->release(ctx);
         router_fail(call, DKV_NO_MEMORY, NULL);
         return;
     }
-    g->call = call;
-    g->rules = rules;
-    g->ctx = ctx;
-    g->n = n;
     call->slowest.ms = 0;
     router_enter(call, STAGE_PARTS);
-    for (uint32_t i = 0; i < GATHER_PARTS_MAX && g->next < n; i++) {
-        gather_ask(g, &g->parts[i]);
-    }
 }

@@ -1,15 +1,19 @@
 /* gather.h - one call that is answered from several others, its parts, which this node asks itself.
  *
  * A part goes through the router like any call: served here or passed on, tried again when leaders change, at
- * an end by the deadline of the whole. At most GATHER_PARTS_MAX are on their way at once, so what their
- * answers take does not grow with the number of shards, and later ones may be asked for less. A read whose
- * first parts have become older than it asked for is routed anew, as long as its patience lasts. */
+ * an end by the deadline of the whole. GATHER_PARTS are on their way at once, so what their answers take does
+ * not grow with the number of shards, and later ones may be asked for less. But where disks or links are
+ * slow, so few would make many shards take many times as long as one: a part that was waited for and brought
+ * little is followed by several, as long as all calls of this node have no more than GATHER_PARTS_WIDE on
+ * their way (more would wait for each other). A read whose first parts have become older than it asked for is
+ * routed anew, as long as its patience lasts. */
 #ifndef DKV_FRONT_GATHER_H
 #define DKV_FRONT_GATHER_H
 
 #include "front/router.h"
 
-#define GATHER_PARTS_MAX 16u
+#define GATHER_PARTS      16u
+#define GATHER_PARTS_WIDE 256u
 
 /* How to gather; ctx is that of gather_start(). */
 struct gather_rules {

@@ -35,6 +35,7 @@ struct router {
     struct link pages; /* calls that take long to answer, and could be now: reads, */
     struct link looks; /* and what is asked of the node itself */
     uint32_t pending;
+    uint32_t parts;         /* of other calls, among them (gather.h) */
     uint64_t pending_bytes; /* that the writes among them will take */
     uint32_t pending_locks; /* new ones among them */
     uint64_t message_bytes; /* that are kept of them as they came */

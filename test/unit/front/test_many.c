@@ -274,6 +274,31 @@ START_TEST(more_parts_than_go_out_at_once_are_all_answered)
 }
 END_TEST
 
+/* Sixteen at a time would be sixteen waits. */
+START_TEST(many_shards_on_slow_disks_take_few_times_as_long_as_one)
+{
+    enum { SHARDS = 256, WRITE_MS = 40 };
+    struct world *w = running(3, SHARDS);
+    struct said s = {0};
+    struct buf puts = {0};
+    char key[16];
+    net_sim_calm(w->net);
+    for (uint32_t node = 1; node <= 3; node++) {
+        w->hosts[node].write_ms = WRITE_MS;
+    }
+    for (uint32_t shard = 1; shard <= SHARDS; shard++) {
+        buf_printf(&puts, "%s%s=1", shard == 1 ? "" : " ", key_of(w, shard, 'k', key, sizeof key));
+    }
+    uint64_t begun_ms = w->now_ms;
+    mput(w, 2, buf_text(&puts), &s);
+    ck_assert_int_eq(s.err, DKV_OK);
+    ck_assert_ptr_null(strchr(s.text, '!'));
+    ck_assert_uint_le(w->now_ms - begun_ms, 8 * WRITE_MS); /* three waves, each behind another write */
+    buf_fini(&puts);
+    world_free(w);
+}
+END_TEST
+
 /* More parts than go out at once, each proposed here and committed nowhere: the node that leaves ends them,
  * and so those that had not gone out yet. */
 START_TEST(a_node_that_leaves_answers_for_parts_that_never_went_out)
@@ -427,6 +452,7 @@ Suite *many_suite(void)
     tcase_add_test(t, the_token_of_an_mput_covers_all_its_shards_and_a_session_mget_sees_them);
     tcase_add_test(t, a_token_that_is_none_refuses_the_whole);
     tcase_add_test(t, more_parts_than_go_out_at_once_are_all_answered);
+    tcase_add_test(t, many_shards_on_slow_disks_take_few_times_as_long_as_one);
     tcase_add_test(t, a_node_that_leaves_answers_for_parts_that_never_went_out);
     tcase_add_loop_test(t, values_beyond_an_answers_room_are_there_for_the_asking, 0, 2);
     tcase_add_test(t, bodies_over_their_limits_are_refused_with_the_limits);
