@@ -249,6 +249,7 @@ static void many_split(struct router_call *call)
         router_fail(call, DKV_NO_MEMORY, NULL);
         return;
     }
+    call->shard = 0; /* of several */
     many_uncount(call);
     many_read_keys(m, node_ring(router_node(call->router)));
     gather_start(call, m->part_count, &many_rules, m);

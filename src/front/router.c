@@ -123,7 +123,8 @@ void router_answer(struct router_call *call, struct reply *reply)
         reply->node = slice_str(node_name(r->config.node));
         reply->epoch = node_map(r->config.node)->epoch;
         reply->shard = call->shard;
-        reply->leader = router_node_name(r, node_leader(r->config.node, call->shard));
+        bool has_shard = call->shard != META_GROUP || op_is_for_leader(call->request.op); /* 0 is also none */
+        reply->leader = router_node_name(r, has_shard ? node_leader(r->config.node, call->shard) : 0);
     }
     struct buf token = {0};
     promise_put(call, reply, &token);

@@ -85,6 +85,28 @@ static struct world *half_dead(void)
     return w;
 }
 
+static void on_answer_of_several(struct router_call *call, const struct reply *reply)
+{
+    ck_assert_int_eq(reply->err, DKV_OK);
+    ck_assert_uint_eq(reply->shard, 0);
+    ck_assert_uint_eq(reply->leader.len, 0);
+    CONTAINER(call, struct said, call)->done = true;
+}
+
+START_TEST(an_answer_of_several_shards_names_neither_one_nor_a_leader)
+{
+    struct world *w = running(3, 4);
+    struct buf body = {0};
+    mget_body(&body, "a b c d e f g h");
+    struct said s = {
+        .call = {.request = {.op = OP_MGET, .value = buf_slice(&body)}, .cb = on_answer_of_several}};
+    router_submit(w->hosts[1].router, &s.call);
+    say_wait(w, &s);
+    buf_fini(&body);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_shard_without_a_leader_fails_its_keys_alone)
 {
     struct world *w = half_dead();
@@ -446,6 +468,7 @@ Suite *many_suite(void)
     TCase *t = tcase_create("many");
     tcase_set_timeout(t, 120);
     tcase_add_test(t, keys_of_several_shards_are_answered_in_the_order_asked_at_every_node);
+    tcase_add_test(t, an_answer_of_several_shards_names_neither_one_nor_a_leader);
     tcase_add_test(t, a_shard_without_a_leader_fails_its_keys_alone);
     tcase_add_test(t, a_part_that_may_have_happened_is_unknown_and_the_others_are_told_apart);
     tcase_add_test(t, each_shard_applies_its_part_of_an_mput_once_however_often_it_comes);
