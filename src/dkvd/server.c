@@ -36,7 +36,8 @@
 #define FILES_STRANGERS 512u /* at the peer port, silent or refused: asked for, but no condition */
 
 #define DIAL_TIMEOUT_MS  1000u
-#define DRAIN_MS_MIN     100u /* requests on their way to us still get an answer */
+#define HAND_OVER_MS_MAX 1000u /* else the heir is gone, and this node's end brings the election sooner */
+#define DRAIN_MS_MIN     100u  /* requests on their way to us still get an answer */
 #define DRAIN_MS_MAX     2000u
 #define SECOND_SIGNAL_MS 500u /* timeout(1) and make(1) send one to a process and again to its group */
 #define TURN_ROUNDS_MAX  8    /* router and node feed each other; then the loop looks at the world again */
@@ -165,7 +166,7 @@ static void server_stop_step(struct server *s)
     case STOP_CLOSE:
         break;
     case STOP_HAND_OVER:
-        if (node_hand_over(s->node) || age > s->options->settings.election_ms) {
+        if (node_hand_over(s->node) || age > s->options->settings.election_ms || age > HAND_OVER_MS_MAX) {
             server_stop_move(s, STOP_DRAIN);
             http_stop(s->http);
             router_stop(s->router);

@@ -22,6 +22,7 @@
 #include "proto/native.h"
 
 #define TIMEOUT_MS_DEFAULT 5000u
+#define SILENCE_MS         2000u /* so long a node is waited for at first, however long elections take */
 #define RETRY_MS           10u
 #define LENGTHY_US         1000u /* for answers that take long, before others have their turn */
 
@@ -256,7 +257,7 @@ void router_note_failure(struct router *r, uint32_t shard, uint32_t node)
     }
 }
 
-/* A node that has said nothing for an election timeout may be frozen, and then it is for all shards. Many
+/* A node that has said nothing for an election timeout, or SILENCE_MS, may be frozen, and then it is for all shards. Many
  * calls find that at once: the first one counts. */
 static void router_note_silence(struct router *r, uint32_t node, uint64_t now)
 {
@@ -281,7 +282,7 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
     if (failed && !detour_is_probe(call)) {
         router_note_failure(r, call->shard, f->node);
     }
-    if (reply->node.len == 0 && now >= call->stage_ms + r->config.election_ms) {
+    if (reply->node.len == 0 && now >= call->stage_ms + deadline_earlier(r->config.election_ms, SILENCE_MS)) {
         router_note_silence(r, f->node, now);
     }
     bool is_verdict = reply->node.len > 0 && op_is_for_leader(call->request.op);
@@ -328,10 +329,15 @@ uint32_t router_leader_elsewhere(const struct router_call *call)
 
 /* Until when to wait for the other node's answer: it may be frozen, its connections standing. By then the
  * shard has another leader, if it needs one, and a read, or a write that may be repeated, is. A node with a
- * replica hears of that leader, and waits no longer (forwards_moved()). */
+ * replica hears of that leader, and waits no longer (forwards_moved()). One without may be asking a leader of
+ * long ago, so with long election timeouts it is less patient at first. */
 static uint64_t router_attempt_deadline(const struct router_call *call)
 {
-    uint64_t end = router_now(call->router) + 2 * call->router->config.election_ms;
+    uint64_t wait_ms = 2 * call->router->config.election_ms;
+    if (node_replica(call->router->config.node, call->shard) == NULL) {
+        wait_ms = deadline_earlier(wait_ms, (uint64_t)SILENCE_MS * (call->attempts + 1));
+    }
+    uint64_t end = router_now(call->router) + wait_ms;
     bool goes_on = once_repeats(call) || router_has_second_try(call);
     return goes_on && end < call->deadline_ms ? end : call->deadline_ms;
 }

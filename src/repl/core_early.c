@@ -48,6 +48,8 @@
 /* Before the second attempt, up to twice that; doubled with each one, or where a vote takes its disk longer
  * no election would ever end. */
 #define EARLY_PAUSE_MS 20u
+#define EARLY_ASK_MS                                                                                         \
+    500u /* beyond that not for pre-votes in vain: a voter that comes back is to be asked soon */
 
 /* The leader this follower has is the dead one. Another one of the same term there never was. */
 static bool early_holds_dead(const struct core *c)
@@ -79,6 +81,11 @@ static bool early_stands_in_vain(const struct core *c)
 {
     return c->raft.state == RAFT_CANDIDATE &&
            (c->raft.candidate_state.in_pre_vote || c->early.denied == c->raft.current_term);
+}
+
+static bool early_awaits_votes(const struct core *c)
+{
+    return c->raft.state == RAFT_CANDIDATE && !c->raft.candidate_state.in_pre_vote;
 }
 
 /* It began and has heard of no leader yet, or led until now. */
@@ -147,7 +154,7 @@ void guard_early(struct core *c)
         return;
     }
     c->early.at_ms = c->now + c->early.pause_ms + rng_below(&c->rng, c->early.pause_ms + 1);
-    c->early.pause_ms *= 2;
+    c->early.pause_ms *= early_awaits_votes(c) || c->early.pause_ms < EARLY_ASK_MS ? 2 : 1;
     if (c->early.at_ms > c->early.until_ms) {
         c->early.at_ms = c->early.until_ms;
     }
@@ -212,11 +219,6 @@ bool core_early_answered(struct core *c, const struct message *m)
     }
     bool defers = m->term == v->deferred_term && c->now < v->deferred_ms;
     return !(defers && m->vote_result.granted && m->vote_result.pre_vote);
-}
-
-static bool early_awaits_votes(const struct core *c)
-{
-    return c->raft.state == RAFT_CANDIDATE && !c->raft.candidate_state.in_pre_vote;
 }
 
 void core_early_late(struct core *c)

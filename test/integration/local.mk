@@ -42,6 +42,7 @@ integration_tests = \
 	test/integration/lock.sh \
 	test/integration/log-dump.sh \
 	test/integration/logs.sh \
+	test/integration/long-timeout.sh \
 	test/integration/lost-directory.sh \
 	test/integration/lost-files.sh \
 	test/integration/manuals.sh \

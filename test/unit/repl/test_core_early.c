@@ -212,6 +212,21 @@ START_TEST(it_stands_again_and_in_any_case_when_its_timer_would_have_run_out)
 END_TEST
 
 /* Where this replica stands in the configuration decides when. */
+START_TEST(with_a_long_timeout_a_voter_that_comes_back_is_still_asked_soon)
+{
+    struct bench b;
+    follow(&b, "1V2V3V", 0);
+    raft_set_election_timeout(&b.core->raft, 30 * ELECTION_MS);
+    tick_at_deadline(&b);
+    for (uint64_t end = b.now + 20ull * ELECTION_MS; b.now < end;) {
+        ck_assert_uint_le(core_deadline(b.core), b.now + 64ull * PAUSE_MS);
+        tick_at_deadline(&b);
+        ck_assert(last_to(&b, 3)->vote.pre_vote);
+    }
+    bench_end(&b);
+}
+END_TEST
+
 START_TEST(voters_that_begin_together_wait_for_no_timeout)
 {
     static const struct {
@@ -526,6 +541,7 @@ Suite *core_early_suite(void)
     tcase_add_test(t, who_holds_the_leader_denies_and_who_knows_it_dead_grants);
     tcase_add_test(t, whoever_votes_for_another_gives_that_election_time);
     tcase_add_test(t, it_stands_again_and_in_any_case_when_its_timer_would_have_run_out);
+    tcase_add_test(t, with_a_long_timeout_a_voter_that_comes_back_is_still_asked_soon);
     tcase_add_test(t, voters_that_begin_together_wait_for_no_timeout);
     tcase_add_test(t, a_leader_that_stepped_down_stands_soon_and_is_believed);
     tcase_add_test(t, who_begins_and_hears_of_a_leader_follows_it);
