@@ -257,8 +257,8 @@ void router_note_failure(struct router *r, uint32_t shard, uint32_t node)
     }
 }
 
-/* A node that has said nothing for an election timeout, or SILENCE_MS, may be frozen, and then it is for all shards. Many
- * calls find that at once: the first one counts. */
+/* A node that has said nothing for an election timeout, or SILENCE_MS, may be frozen, and then it is for all
+ * shards. Many calls find that at once: the first one counts. */
 static void router_note_silence(struct router *r, uint32_t node, uint64_t now)
 {
     if (now < r->silence_noted_ms + r->config.election_ms) {

@@ -16,12 +16,12 @@
  * denied one: a vote is told when it is durable, and with slow disks each one would come when the next
  * election has begun, or find that its voter has just stood itself.
  *
- * Such haste would spoil every election where disks or links take longer than a pause. So no time counts while
- * this replica's term and vote are on their way to the disk (core_vote_stored). Then it is calm for as long as
- * the votes of others should take, judged by its own write and by the first answer to its pre-vote: it does
- * not stand early, and passes over the pre-votes of all but its own candidate, or the loser of two would
- * depose the winner. And where ranks are too close for the links, so that two ask at once and would both vote
- * for themselves, the worse one makes no use of what it is granted for half a timeout.
+ * Such haste would spoil every election where disks or links take longer than a pause. So no time counts
+ * while this replica's term and vote are on their way to the disk (core_vote_stored). Then it is calm for as
+ * long as the votes of others should take, judged by its own write and by the first answer to its pre-vote:
+ * it does not stand early, and passes over the pre-votes of all but its own candidate, or the loser of two
+ * would depose the winner. And where ranks are too close for the links, so that two ask at once and would
+ * both vote for themselves, the worse one makes no use of what it is granted for half a timeout.
  *
  * A voter that begins and hears of no leader for EARLY_FRESH heartbeats stands then, by rank: when all began
  * together, as after a power cut, nobody has to wait for a timeout. And a leader that stepped down because it
@@ -263,7 +263,9 @@ void core_early_settle(struct core *c)
     }
     bool led = early_is_led(c);
     c->early.fresh = c->early.fresh && !led;
-    c->vacancy = led ? (struct vacancy){0} : c->vacancy;
+    if (led) {
+        c->vacancy = (struct vacancy){0};
+    }
     early_give_time(c);
     if (led || (c->early.dead == 0 && !early_stands_in_vain(c) && !early_is_alone(c))) {
         c->early.at_ms = UINT64_MAX;

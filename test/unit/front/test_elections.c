@@ -1,4 +1,4 @@
-/* test_elections.c - who leads, and how soon, where every disk is slow or every link long: whole nodes in virtual time. */
+/* test_elections.c - who leads, and how soon, where all disks are slow or all links long; in virtual time. */
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
@@ -31,20 +31,25 @@ static void slow_down(uint64_t write_ms)
     }
 }
 
-/* Every node writes to every shard all the while, so that a vote finds its disk busy. */
-static void work_ms(uint64_t ms)
+static void write_to_all_shards(uint32_t node)
 {
     static char keys[SHARDS][16];
+    for (uint32_t k = 0; k < SHARDS && world->hosts[node].up; k++) {
+        struct asked *a = &writers[node][k];
+        if (a->done) {
+            struct request p = put(key_in(world, k + 1, keys[k]), "v");
+            *a = (struct asked){.call = {.request = p, .cb = asked_done}};
+            router_submit(world->hosts[node].router, &a->call);
+        }
+    }
+}
+
+/* Every node writes all the while, so that a vote finds its disk busy. */
+static void work_ms(uint64_t ms)
+{
     for (uint64_t end = world->now_ms + ms; world->now_ms < end; pass_ms(world, 5)) {
         for (uint32_t i = 1; i <= world->node_count; i++) {
-            for (uint32_t k = 0; k < SHARDS && world->hosts[i].up; k++) {
-                struct asked *a = &writers[i][k];
-                if (a->done) {
-                    struct request p = put(key_in(world, k + 1, keys[k]), "v");
-                    *a = (struct asked){.call = {.request = p, .cb = asked_done}};
-                    router_submit(world->hosts[i].router, &a->call);
-                }
-            }
+            write_to_all_shards(i);
         }
     }
 }
@@ -82,11 +87,11 @@ static const struct {
     uint64_t link_ms; /* each way */
     uint64_t most_ms; /* on average */
 } failovers[] = {
-    {3, 50, 0, 400},
-    {5, 50, 0, 400},
-    {5, WORLD_ELECTION_MS * 3 / 2, 0, 9000},
-    {3, 2, 20, 240},
-    {5, 2, 20, 240},
+    {.nodes = 3, .write_ms = 50, .most_ms = 400},
+    {.nodes = 5, .write_ms = 50, .most_ms = 400},
+    {.nodes = 5, .write_ms = WORLD_ELECTION_MS * 3 / 2, .most_ms = 9000},
+    {.nodes = 3, .write_ms = 2, .link_ms = 20, .most_ms = 240},
+    {.nodes = 5, .write_ms = 2, .link_ms = 20, .most_ms = 240},
 };
 
 START_TEST(a_dead_leader_is_followed_after_a_few_writes_and_round_trips)

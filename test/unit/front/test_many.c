@@ -1,4 +1,6 @@
 /* test_many.c - mget and mput over several shards: order, parts that fail, bounds, identity. */
+#include "front/gather.h"
+#include "front/router_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
@@ -296,27 +298,64 @@ START_TEST(more_parts_than_go_out_at_once_are_all_answered)
 }
 END_TEST
 
-/* Sixteen at a time would be sixteen waits. */
-START_TEST(many_shards_on_slow_disks_take_few_times_as_long_as_one)
+/* 256 shards on disks that take so long, and the body of an mput to all of them. */
+static struct world *running_slow_and_wide(uint64_t write_ms, struct buf *body)
 {
-    enum { SHARDS = 256, WRITE_MS = 40 };
+    enum { SHARDS = 256 };
     struct world *w = running(3, SHARDS);
-    struct said s = {0};
     struct buf puts = {0};
     char key[16];
     net_sim_calm(w->net);
     for (uint32_t node = 1; node <= 3; node++) {
-        w->hosts[node].write_ms = WRITE_MS;
+        w->hosts[node].write_ms = write_ms;
     }
     for (uint32_t shard = 1; shard <= SHARDS; shard++) {
         buf_printf(&puts, "%s%s=1", shard == 1 ? "" : " ", key_of(w, shard, 'k', key, sizeof key));
     }
+    mput_body(body, buf_text(&puts));
+    buf_fini(&puts);
+    return w;
+}
+
+/* Sixteen at a time would be sixteen waits. */
+START_TEST(many_shards_on_slow_disks_take_few_times_as_long_as_one)
+{
+    const uint64_t write_ms = 40;
+    struct buf body = {0};
+    struct world *w = running_slow_and_wide(write_ms, &body);
+    struct said s = {0};
     uint64_t begun_ms = w->now_ms;
-    mput(w, 2, buf_text(&puts), &s);
+    say(w, 2, &(struct request){.op = OP_MPUT, .value = buf_slice(&body)}, &s);
     ck_assert_int_eq(s.err, DKV_OK);
     ck_assert_ptr_null(strchr(s.text, '!'));
-    ck_assert_uint_le(w->now_ms - begun_ms, 8 * WRITE_MS); /* three waves, each behind another write */
-    buf_fini(&puts);
+    ck_assert_uint_le(w->now_ms - begun_ms, 8 * write_ms); /* three waves, each behind another write */
+    buf_fini(&body);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(requests_that_widen_share_one_bound)
+{
+    enum { CALLS = 4 };
+    struct buf body = {0};
+    struct world *w = running_slow_and_wide(40, &body);
+    const struct router *r = w->hosts[2].router;
+    struct said all[CALLS] = {0};
+    uint32_t most = 0;
+    for (size_t i = 0; i < CALLS; i++) {
+        say_begin(w, 2, &(struct request){.op = OP_MPUT, .value = buf_slice(&body)}, &all[i]);
+    }
+    for (unsigned ms = 0; ms < 2000; ms++) {
+        pass_ms(w, 1);
+        most = r->parts > most ? r->parts : most;
+    }
+    ck_assert_uint_gt(most, (uint64_t)CALLS * GATHER_PARTS);
+    ck_assert_uint_le(most, GATHER_PARTS_WIDE);
+    ck_assert_uint_eq(r->parts, 0);
+    for (size_t i = 0; i < CALLS; i++) {
+        ck_assert(all[i].done && all[i].err == DKV_OK);
+    }
+    buf_fini(&body);
     world_free(w);
 }
 END_TEST
@@ -476,6 +515,7 @@ Suite *many_suite(void)
     tcase_add_test(t, a_token_that_is_none_refuses_the_whole);
     tcase_add_test(t, more_parts_than_go_out_at_once_are_all_answered);
     tcase_add_test(t, many_shards_on_slow_disks_take_few_times_as_long_as_one);
+    tcase_add_test(t, requests_that_widen_share_one_bound);
     tcase_add_test(t, a_node_that_leaves_answers_for_parts_that_never_went_out);
     tcase_add_loop_test(t, values_beyond_an_answers_room_are_there_for_the_asking, 0, 2);
     tcase_add_test(t, bodies_over_their_limits_are_refused_with_the_limits);
