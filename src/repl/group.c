@@ -441,8 +441,9 @@ void group_strip(struct group *g, uint64_t spare)
 {
     uint64_t to = g->applied < g->persist_from ? g->applied : g->persist_from - 1;
     to = to > spare ? to - spare : 0;
+    struct core_snapshot next;
     if (to <= g->log.stripped + spare / 8 || to <= g->log.base ||
-        g->applied <= core_latest_snapshot(g->core)->index) {
+        !core_may_snapshot(g->core, g->applied, &next)) {
         return; /* not worth it, or not allowed */
     }
     struct core_status status;

@@ -125,6 +125,21 @@ START_TEST(a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot)
 }
 END_TEST
 
+/* No snapshot could stand for it (B19), and a member without it would wait for one for ever. */
+START_TEST(entry_1_is_not_stripped_while_no_other_is_applied)
+{
+    struct cluster *c = cluster_new(3);
+    cluster_drain(c, 1);
+    cluster_crash(c, 1);
+    cluster_restart(c, 1, 1);
+    cluster_drain(c, 1);
+    ck_assert_uint_eq(status_of(c, 1).applied, 1);
+    group_strip(c->nodes[1].group, 0);
+    ck_assert_ptr_nonnull(group_entry(c->nodes[1].group, 1));
+    cluster_free(c);
+}
+END_TEST
+
 START_TEST(a_replica_starts_again_from_its_snapshot)
 {
     struct cluster *c = cluster_new(3);
@@ -526,6 +541,7 @@ Suite *group_snapshot_suite(void)
     tcase_add_test(t, a_member_left_behind_by_the_log_catches_up_with_a_snapshot);
     tcase_add_test(t, what_was_stripped_reaches_a_member_as_a_snapshot);
     tcase_add_test(t, a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot);
+    tcase_add_test(t, entry_1_is_not_stripped_while_no_other_is_applied);
     tcase_add_test(t, a_replica_starts_again_from_its_snapshot);
     tcase_add_test(t, an_installed_snapshot_counts_when_it_is_durable);
     tcase_add_test(t, while_a_member_fetches_it_is_offered_one_snapshot_a_heartbeat);
