@@ -32,14 +32,19 @@ static void tick_at_deadline(struct bench *b)
     core_tick(b->core, b->now);
 }
 
-/* Messages of replica 3, which receive() would take for those of another bench. */
-static void hear_3(struct bench *b, struct message m)
+/* Messages of others than replica 2, which receive() would take for those of another bench. */
+static void hear(struct bench *b, uint64_t from, uint64_t term, struct message m)
 {
     m.group = 1;
-    m.from = 3;
+    m.from = from;
     m.to = 1;
-    m.term = 2;
+    m.term = term;
     core_receive(b->core, b->now, &m);
+}
+
+static void hear_3(struct bench *b, struct message m)
+{
+    hear(b, 3, 2, m);
 }
 
 /* It asks for a pre-vote. */
@@ -211,7 +216,6 @@ START_TEST(it_stands_again_and_in_any_case_when_its_timer_would_have_run_out)
 }
 END_TEST
 
-/* Where this replica stands in the configuration decides when. */
 START_TEST(with_a_long_timeout_a_voter_that_comes_back_is_still_asked_soon)
 {
     struct bench b;
@@ -227,6 +231,7 @@ START_TEST(with_a_long_timeout_a_voter_that_comes_back_is_still_asked_soon)
 }
 END_TEST
 
+/* Where this replica stands in the configuration decides when. */
 START_TEST(voters_that_begin_together_wait_for_no_timeout)
 {
     static const struct {
@@ -336,13 +341,9 @@ END_TEST
 static bool would_vote(struct bench *b, uint64_t candidate)
 {
     struct message m = {.kind = MESSAGE_VOTE,
-                        .group = 1,
-                        .from = candidate,
-                        .to = 1,
-                        .term = 3,
                         .vote = {.candidate = candidate, .last_index = 1, .last_term = 1, .pre_vote = true}};
     b->sent_n = 0;
-    core_receive(b->core, b->now, &m);
+    hear(b, candidate, 3, m);
     return b->sent_n > 0 && last_to(b, candidate)->vote_result.granted;
 }
 
