@@ -14,9 +14,9 @@
  * outlive it (local.h, bound). */
 #include "dkvctl/chaos.h"
 
-#include "dkvctl/child.h"
 #include "dkvctl/judge.h"
 #include "dkvctl/output.h"
+#include "net/process.h"
 #include "dkvctl/session.h"
 #include "proto/shard_view.h"
 
@@ -207,7 +207,7 @@ static dkv_err course_open(struct course *o, struct chaos *c)
     for (size_t i = 0; i < CHAOS_SIGNALS; i++) {
         uv_signal_init(&o->loop, &o->signals[i]);
         o->signals[i].data = c;
-        if (numbers[i] != SIGHUP || !child_is_nohup()) {
+        if (numbers[i] != SIGHUP || !process_is_nohup()) {
             uv_signal_start(&o->signals[i], course_on_signal, numbers[i]);
         }
     }

@@ -5,17 +5,10 @@
 #include "dkvctl/child.h"
 
 #include "base/mem.h"
+#include "dkvctl/keeper.h"
 #include "dkvctl/output.h"
 
-#include <errno.h>
-#include <signal.h>
-#include <stdio.h>
-#include <sys/prctl.h>
 #include <unistd.h>
-
-#define CHILD_BOUND     "dkvctl-bound" /* argv[0] of this program before it becomes another one */
-#define CHILD_NOHUP     "dkvctl-nohup" /* the same, and that one ignores SIGHUP */
-#define CHILD_PID_BYTES 16u
 
 char **child_command(int *argc, char **argv)
 {
@@ -123,61 +116,16 @@ static char **child_environment(const struct child *c)
     return list;
 }
 
-/* What cannot be run. */
-static int child_refuse(const char *program, int err)
+int child_refuse(const char *program, int err)
 {
     out_error("%s cannot be run: %s", program, uv_strerror(err));
     return err == UV_ENOENT ? 127 : 126;
 }
 
-bool child_is_nohup(void)
-{
-    struct sigaction now;
-    return sigaction(SIGHUP, NULL, &now) == 0 && now.sa_handler == SIG_IGN;
-}
-
-void child_become(int argc, char **argv)
-{
-    char parent[CHILD_PID_BYTES];
-    if (argc < 3 || (strcmp(argv[0], CHILD_BOUND) != 0 && strcmp(argv[0], CHILD_NOHUP) != 0)) {
-        return;
-    }
-    if (strcmp(argv[0], CHILD_NOHUP) == 0) {
-        (void)signal(SIGHUP, SIG_IGN); /* libuv has set every signal back */
-    }
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* nobody would be left to repeat a SIGTERM */
-    snprintf(parent, sizeof parent, "%d", (int)getppid());
-    if (strcmp(argv[1], parent) == 0) { /* else it has died already */
-        execvp(argv[2], argv + 2);
-        _exit(child_refuse(argv[2], uv_translate_sys_error(errno)));
-    }
-    _exit(128 + SIGKILL);
-}
-
-/* What this program is called with to become the child; NULL: no memory. To be freed, but not what it points
- * to. */
-static char **child_bound_words(const struct child *c, char *parent)
-{
-    static char name[] = CHILD_BOUND;
-    static char nohup[] = CHILD_NOHUP;
-    size_t n = 0;
-    while (c->argv[n] != NULL) {
-        n++;
-    }
-    char **list = mem_zalloc(n + 3, sizeof *list);
-    if (list != NULL) {
-        list[0] = child_is_nohup() ? nohup : name;
-        list[1] = parent;
-        memcpy(list + 2, c->argv, n * sizeof *list);
-    }
-    return list;
-}
-
 int child_start(struct child *c, uv_loop_t *loop)
 {
-    char parent[CHILD_PID_BYTES];
-    snprintf(parent, sizeof parent, "%d", (int)getpid());
-    char **bound = c->is_bound ? child_bound_words(c, parent) : NULL;
+    char parent[KEEPER_PID_BYTES];
+    char **bound = c->is_bound ? keeper_words(c->argv, parent) : NULL;
     char **env = child_environment(c);
     if (env == NULL || (c->is_bound && bound == NULL)) {
         mem_free(env);
@@ -198,7 +146,7 @@ int child_start(struct child *c, uv_loop_t *loop)
         c->pipe.data = c;
         c->handles++;
     }
-    uv_process_options_t options = {.file = c->is_bound ? "/proc/self/exe" : c->argv[0],
+    uv_process_options_t options = {.file = c->is_bound ? KEEPER_PROGRAM : c->argv[0],
                                     .args = c->is_bound ? bound : c->argv,
                                     .env = env,
                                     .stdio = stdio,
@@ -226,7 +174,7 @@ int child_start(struct child *c, uv_loop_t *loop)
 void child_signal(struct child *c, int number)
 {
     if (!c->gone && uv_is_active((uv_handle_t *)&c->process)) {
-        uv_process_kill(&c->process, number);
+        uv_process_kill(&c->process, c->is_bound && number == SIGKILL ? KEEPER_KILL : number);
     }
 }
 

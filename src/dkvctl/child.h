@@ -1,10 +1,7 @@
 /* child.h - a program that a command runs: its environment, its input, how it ended.
  *
  * It shares stdout and stderr; its exit code is passed on as timeout(1) and env(1) do: 127 not found, 126
- * cannot be run, 128 + the signal that ended it.
- *
- * One that must not outlive this process is killed with it by the kernel. That has to be asked for between
- * fork and exec, where libuv lets nobody in: so this program is run once more, and becomes the other one. */
+ * cannot be run, 128 + the signal that ended it. */
 #ifndef DKV_DKVCTL_CHILD_H
 #define DKV_DKVCTL_CHILD_H
 
@@ -25,7 +22,7 @@ struct child {
     char **argv;                    /* in: ended by NULL */
     bool has_input;                 /* in: else it shares stdin, */
     bool deaf;                      /* in: or has none, as what is there is not for it */
-    bool is_bound;                  /* in: it does not outlive this process, by whatever that ends */
+    bool is_bound;                  /* in: it does not outlive this process, and ends whole (keeper.h) */
     struct slice input;             /* in: kept alive until it is gone */
     child_cb cb;                    /* in: it ended and its memory may go; may be NULL */
     bool gone;                      /* out */
@@ -46,11 +43,8 @@ void child_set(struct child *c, const char *name, struct slice value);
 /* Run it. Returns 0; else it is gone: what was wrong was said, and the exit code is returned. */
 int child_start(struct child *c, uv_loop_t *loop);
 
-/* First of all in main(): become the bound program, if this process was started for that. Else it returns. */
-void child_become(int argc, char **argv);
-
-/* This process ignores SIGHUP, as nohup(1) has it; then so does a bound program. */
-bool child_is_nohup(void);
+/* Say that it cannot be run, for that error of libuv. Returns the exit code. */
+int child_refuse(const char *program, int err);
 
 /* While it runs. */
 void child_signal(struct child *c, int number);

@@ -4,24 +4,26 @@
  *
  * The lease is counted from the moment a request was sent, on this machine's clock, and log time runs no
  * faster than that: so when it is over here it may still be held there, but never the other way round. Then,
- * or when the shard says that it is lost, the program is told to end (SIGTERM, SIGKILL KILL_MS later). A
+ * or when the shard says that it is lost, the program is told to end (SIGTERM, after a while SIGKILL). A
  * program that writes with its fencing token is stopped by the shard even when it does not end in time.
  *
- * When this process is killed, the kernel kills the program (child.h), and the lease is all that is left. */
+ * The lock is given back when nothing is left of a program that was ended (keeper.h). When this process is
+ * killed, so is all of that, and the lease is all that is left. */
 #include "dkvctl/child.h"
 #include "dkvctl/ctl.h"
+#include "dkvctl/keeper.h"
 #include "dkvctl/output.h"
 #include "dkvctl/seen.h"
 #include "dkvctl/session.h"
 
 #include "base/rng.h"
+#include "net/process.h"
 
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 
 #define LOCK_TTL_MS_MIN 1000u
-#define KILL_MS         5000u
 #define TICK_MS         50u
 #define AGAIN_MS_MIN    50u
 #define AGAIN_MS_MAX    1000u
@@ -127,7 +129,7 @@ static void lock_lose(struct holder *h, const char *why)
 {
     if (h->kill_at_us == 0 && !h->child.gone) {
         out_error("lock: %s: the command is told to end", why);
-        h->kill_at_us = session_now_us() + KILL_MS * UINT64_C(1000);
+        h->kill_at_us = session_now_us() + KEEPER_PATIENCE_S * UINT64_C(1000000);
         child_signal(&h->child, SIGTERM);
     }
 }
@@ -191,7 +193,7 @@ static void lock_watch_signals(struct holder *h, uv_loop_t *loop)
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         uv_signal_init(loop, &h->signals[i]);
         h->signals[i].data = h;
-        if (numbers[i] != SIGHUP || !child_is_nohup()) {
+        if (numbers[i] != SIGHUP || !process_is_nohup()) {
             uv_signal_start(&h->signals[i], lock_on_signal, numbers[i]);
         }
         h->handles++;

@@ -42,6 +42,7 @@ dkvctl_SOURCES = \
 	src/dkvctl/input.c src/dkvctl/input.h \
 	src/dkvctl/judge.c src/dkvctl/judge.h \
 	src/dkvctl/jsonl.c src/dkvctl/jsonl.h \
+	src/dkvctl/keeper.c src/dkvctl/keeper.h \
 	src/dkvctl/line.c src/dkvctl/line.h \
 	src/dkvctl/local.h src/dkvctl/local_conf.c src/dkvctl/local_node.c src/dkvctl/local_ready.c \
 	src/dkvctl/main.c \

@@ -1,6 +1,7 @@
 /* local_node.c - the nodes of a local cluster as processes. */
 #include "base/mem.h"
 #include "dkvctl/local.h"
+#include "net/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,22 +33,6 @@ void local_path(const struct local *l, unsigned i, const char *name, char out[PA
     }
 }
 
-/* 'R', 'S', 'T', ... as field 3 of /proc/PID/stat tells; 0: gone. */
-static char local_process_state(pid_t pid)
-{
-    char path[64];
-    char stat[512];
-    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, stat, sizeof stat - 1);
-    if (fd >= 0) {
-        close(fd);
-    }
-    stat[n < 0 ? 0 : n] = '\0';
-    const char *at = strrchr(stat, ')');
-    return at != NULL && at[1] == ' ' ? at[2] : '\0';
-}
-
 /* The node, or else the process that is to become it. DKV_LOCKED: held, but not signed (yet). */
 static dkv_err local_holder(const struct local *l, unsigned i, pid_t *pid)
 {
@@ -67,7 +52,7 @@ enum local_state local_state(const struct local *l, unsigned i, pid_t *pid)
     if (local_holder(l, i, pid) != DKV_OK) {
         return LOCAL_DOWN;
     }
-    char state = local_process_state(*pid);
+    char state = process_look(*pid).state;
     if (state == '\0' || state == 'Z' || state == 'X') {
         return LOCAL_DOWN;
     }

@@ -1,7 +1,7 @@
 /* main.c - dkvctl, the command line of dkv. */
 #include "base/buf.h"
-#include "dkvctl/child.h"
 #include "dkvctl/ctl.h"
+#include "dkvctl/keeper.h"
 #include "dkvctl/output.h"
 #include "dkvctl/prompt.h"
 #include "dkvctl/seen.h"
@@ -36,7 +36,7 @@ static int main_run(struct ctl *ctl, int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    child_become(argc, argv);
+    keeper_become(argc, argv);
     struct ctl ctl = {.timeout_given_ms = UINT64_MAX, .max_stale_given_ms = UINT64_MAX};
     net_fill_descriptors();
     signal(SIGPIPE, SIG_IGN);

@@ -10,6 +10,8 @@ libnet_a_SOURCES = \
 	src/net/loop.c \
 	src/net/net.h \
 	src/net/net_internal.h \
+	src/net/process.c \
+	src/net/process.h \
 	src/net/tcp.c \
 	src/net/web.c \
 	src/net/web_ask.c \

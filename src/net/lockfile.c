@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/slice.h"
 #include "base/text.h"
+#include "net/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,8 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOCKFILE_STAT_FIELD 22 /* start time, of /proc/PID/stat */
-#define LOCKFILE_POLL_MS    10u
+#define LOCKFILE_POLL_MS 10u
 
 static dkv_err lockfile_error(const char *path, int number)
 {
@@ -33,29 +33,6 @@ static void lockfile_read(int fd, char *into, size_t n)
     into[got < 0 ? 0 : got] = '\0';
 }
 
-/* When the process began, in ticks since boot; 0: it is not there. */
-static uint64_t lockfile_start_time(pid_t pid)
-{
-    char path[64];
-    char stat[1024];
-    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    lockfile_read(fd, stat, sizeof stat);
-    if (fd >= 0) {
-        close(fd);
-    }
-    /* The second field is the program's name in parentheses and may hold anything, so count from its end. */
-    const char *at = strrchr(stat, ')');
-    for (int field = 2; at != NULL && field < LOCKFILE_STAT_FIELD; field++) {
-        at = strchr(at + 1, ' ');
-    }
-    uint64_t ticks = 0;
-    if (at == NULL || text_parse_u64(slice_of(at + 1, strcspn(at + 1, " \n")), &ticks) != DKV_OK) {
-        return 0;
-    }
-    return ticks;
-}
-
 static dkv_err lockfile_lock(int fd, short type, const char *path)
 {
     struct flock whole = {.l_type = type, .l_whence = SEEK_SET};
@@ -69,7 +46,8 @@ static dkv_err lockfile_lock(int fd, short type, const char *path)
 static dkv_err lockfile_sign(int fd, const char *path)
 {
     char text[64];
-    int n = snprintf(text, sizeof text, "%d %" PRIu64 "\n", (int)getpid(), lockfile_start_time(getpid()));
+    int n =
+        snprintf(text, sizeof text, "%d %" PRIu64 "\n", (int)getpid(), process_look(getpid()).start_ticks);
     if (pwrite(fd, text, (size_t)n, 0) != n || ftruncate(fd, n) < 0) {
         return lockfile_error(path, errno);
     }
@@ -149,7 +127,7 @@ static bool lockfile_is_signed_by(int fd, pid_t pid)
 {
     char text[64];
     char want[64];
-    uint64_t start = lockfile_start_time(pid);
+    uint64_t start = process_look(pid).start_ticks;
     snprintf(want, sizeof want, "%d %" PRIu64 "\n", (int)pid, start);
     lockfile_read(fd, text, sizeof text);
     return start != 0 && strcmp(text, want) == 0;

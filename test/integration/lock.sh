@@ -26,7 +26,8 @@ expect 3 ctl <<<"lock $lock -- sh -c 'exit 3'"$'\n''put never yes'
 expect 3 ctl get never
 
 # Under nohup a hangup ends neither the holder nor its command.
-expect_out alive nohup "$BIN/dkvctl" -e "$ENDPOINTS" -q lock "$lock" -- sh -c 'kill -HUP $PPID $$; echo alive'
+expect_out alive sh -c 'HOLDER=$$ exec nohup "$@"' - "$BIN/dkvctl" -e "$ENDPOINTS" -q lock "$lock" -- \
+    sh -c 'kill -HUP $HOLDER $PPID $$; echo alive'
 
 # Each holder writes two lines; between them no other may.
 hold() { # WHO
@@ -56,20 +57,46 @@ awk '$1 == "begin" { if (who != "") bad = 1; who = $2 } $1 == "end" { if (who !=
 [[ $(wc -l <"$DIR/held") == 48 ]] || fail "3 holders of 8 times each wrote $(wc -l <"$DIR/held") lines"
 say "24 holders one after the other"
 
-# A holder that dies takes its command with it, and is succeeded when its lease is over.
+# A command that is ended ends whole, before the lock is free. Its shell does not wait for the job, nor pass anything on.
+cat >"$DIR/job" <<'EOF'
+trap "$2" TERM
+echo $$ >"$1"
+while [ -e "$1" ]; do sleep 0.1; done
+EOF
+hold_with_job() { # WHAT-THE-JOB-DOES-AT-SIGTERM [FLAG...]; sets holder and job
+    rm -f "$DIR/job.pid"
+    "$BIN/dkvctl" -e "$ENDPOINTS" lock "$lock" "${@:2}" -- sh -c 'echo $DKV_FENCE >"$0"; setsid sh "$@"; exit 9' \
+        "$DIR/fence" "$DIR/job" "$DIR/job.pid" "$1" &
+    holder=$!
+    OTHERS+=("$holder")
+    wait_until 20 "a holder" test -s "$DIR/job.pid"
+    job=$(<"$DIR/job.pid")
+}
+hold_with_job "touch '$DIR/job.told'"
+kill "$holder"
+wait_until 5 "SIGTERM for the job" test -e "$DIR/job.told"
+expect 4 ctl lock "$lock" --wait 0s -- true
+code=0
+wait "$holder" || code=$?
+[[ $code == 143 ]] || fail "a holder that was told to end left with $code"
+process_is_gone "$job" || fail "the lock was given back while a job of its command went on"
+expect 0 ctl lock "$lock" --wait 0s -- true
+
+# What a command leaves that ends unasked is left alone.
+rm "$DIR/job.pid"
+expect 0 ctl lock "$lock" -- sh -c 'sh "$@" >&- 2>&- &' - "$DIR/job" "$DIR/job.pid" exit
+wait_until 20 "a daemon" test -s "$DIR/job.pid"
+kill "$(<"$DIR/job.pid")" || fail "the daemon of a command was ended"
+
+# A holder that dies takes all that with it, and is succeeded when its lease is over.
 mine=00112233445566778899aabbccddeeff
 expect 0 ctl --request-id "$mine:1" lock "$lock" -- true
-"$BIN/dkvctl" -e "$ENDPOINTS" lock "$lock" --ttl 2s -- \
-    sh -c "echo \$DKV_FENCE >'$DIR/fence'; exec tail --pid=$$ -f /dev/null" &
-holder=$!
-OTHERS+=("$holder")
-wait_until 20 "a holder" test -s "$DIR/fence"
-child=$(pgrep -P "$holder")
+hold_with_job : --ttl 2s
 expect 4 ctl lock "$lock" --wait 0s -- true
 expect 4 ctl --request-id "$mine:1" lock "$lock" --wait 0s -- touch "$DIR/ran" # it had the lock once
 [[ ! -e $DIR/ran ]] || fail "a repeated request ran its command while another held the lock"
 kill -9 "$holder"
-wait_until 5 "the end of the command of a holder that was killed" process_is_gone "$child"
+wait_until 3 "the end of the job of a holder that was killed" process_is_gone "$job"
 timed expect 0 ctl lock "$lock" --wait 30s -- sh -c 'echo "$DKV_FENCE"'
 old=$(<"$DIR/fence")
 ((OUT > old)) || fail "the token $OUT is not above its predecessor's, $old"
@@ -115,15 +142,17 @@ expect 2 ctl put --fence "$lock:$old" "$other" late
 [[ $ERR == *tag* ]] || fail "a fence of another shard was refused without the way out: $ERR"
 
 # Without a quorum it cannot be kept: the command gets SIGTERM, and SIGKILL when it does not mind.
-stubborn="trap 'echo told >>$DIR/told' TERM; touch '$DIR/holds'; while :; do sleep 0.1; done"
+rm "$DIR/job.pid"
+stubborn="trap 'echo told >>$DIR/told' TERM; sh '$DIR/job' '$DIR/job.pid' : & while :; do sleep 0.1; done"
 "$BIN/dkvctl" -e "$ENDPOINTS" lock "$lock" --ttl 2s -- sh -c "$stubborn" &
 holder=$!
 OTHERS+=("$holder")
-wait_until 20 "a holder" test -e "$DIR/holds"
+wait_until 20 "a holder" test -s "$DIR/job.pid"
 node_kill n1
 node_kill n2
 code=0
 wait "$holder" || code=$?
 [[ $code == 4 ]] || fail "a lock that was lost left with $code"
 [[ $(<"$DIR/told") == told ]] || fail "the command was not told to end"
+process_is_gone "$(<"$DIR/job.pid")" || fail "a job of the command went on without the lock"
 say "a holder that lost its lock was ended"

@@ -1,0 +1,75 @@
+/* process.c - see process.h. */
+#include "net/process.h"
+
+#include "base/slice.h"
+#include "base/text.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define FIELD_STATE  3
+#define FIELD_PARENT 4
+#define FIELD_START  22
+
+/* Field 2 is the program's name in parentheses and may hold anything, so they are counted from its end. */
+static struct slice process_field(const char *stat, int number)
+{
+    const char *at = strrchr(stat, ')');
+    for (int field = 2; at != NULL && field < number; field++) {
+        at = strchr(at + 1, ' ');
+    }
+    return at == NULL ? slice_of(NULL, 0) : slice_of(at + 1, strcspn(at + 1, " \n"));
+}
+
+struct process process_look(pid_t pid)
+{
+    char path[64];
+    char stat[1024];
+    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t got = fd < 0 ? -1 : read(fd, stat, sizeof stat - 1);
+    if (fd >= 0) {
+        close(fd);
+    }
+    stat[got < 0 ? 0 : got] = '\0';
+    struct slice state = process_field(stat, FIELD_STATE);
+    uint64_t parent = 0;
+    uint64_t start = 0;
+    if (state.len != 1 || text_parse_u64(process_field(stat, FIELD_PARENT), &parent) != DKV_OK ||
+        text_parse_u64(process_field(stat, FIELD_START), &start) != DKV_OK) {
+        return (struct process){0};
+    }
+    return (struct process){.state = (char)state.data[0], .parent = (pid_t)parent, .start_ticks = start};
+}
+
+bool process_is_nohup(void)
+{
+    struct sigaction now;
+    return sigaction(SIGHUP, NULL, &now) == 0 && now.sa_handler == SIG_IGN;
+}
+
+static bool process_descends(pid_t pid, pid_t from)
+{
+    do {
+        pid = process_look(pid).parent;
+    } while (pid != 0 && pid != from);
+    return pid == from;
+}
+
+void process_signal_descendants(int number)
+{
+    DIR *all = opendir("/proc");
+    if (all == NULL) {
+        return;
+    }
+    for (const struct dirent *e = readdir(all); e != NULL; e = readdir(all)) {
+        uint64_t pid = 0;
+        if (text_parse_u64(slice_str(e->d_name), &pid) == DKV_OK && process_descends((pid_t)pid, getpid())) {
+            (void)kill((pid_t)pid, number);
+        }
+    }
+    closedir(all);
+}

@@ -1,0 +1,25 @@
+/* process.h - what the kernel tells of a process (proc(5), /proc/PID/stat). Blocks, though never for long. */
+#ifndef DKV_NET_PROCESS_H
+#define DKV_NET_PROCESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+struct process {
+    char state; /* 'R', 'S', 'T', 'Z', ... */
+    pid_t parent;
+    uint64_t start_ticks; /* since boot */
+};
+
+/* All zeroes: there is none, or none that this user may see. */
+struct process process_look(pid_t pid);
+
+/* This process ignores SIGHUP, as nohup(1) has it. */
+bool process_is_nohup(void);
+
+/* Send that signal to the children of this process, to theirs, and so on. One that begins meanwhile, or
+ * belongs to another user, may go without. */
+void process_signal_descendants(int number);
+
+#endif
