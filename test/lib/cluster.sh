@@ -88,7 +88,7 @@ own_world() { # ARGS... of the script
 cluster_init() { # [BIN]
     local root
     root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-    BIN=$(cd "${1:-${BIN:-$root/build}}" && pwd)
+    BIN=$(realpath -ms "${1:-${BIN:-$root/build}}")
     [[ -x $BIN/dkvd && -x $BIN/dkvctl ]] || fail "$BIN has no dkvd and dkvctl: build first (scripts/setup)"
     DIR=$(mktemp -d "${TMPDIR:-/tmp}/dkv-test.XXXXXX")
     trap cluster_cleanup EXIT
