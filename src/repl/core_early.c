@@ -45,11 +45,10 @@
 #define EARLY_FRESH     3u
 #define EARLY_PATIENCE  3u
 
-/* Before the second attempt, up to twice that; doubled with each one, or where a vote takes its disk longer
- * no election would ever end. */
+/* Before the second attempt, up to twice that; doubled with each one. For pre-votes in vain no further than
+ * EARLY_ASK_MS: a voter that comes back is to be asked soon. */
 #define EARLY_PAUSE_MS 20u
-#define EARLY_ASK_MS                                                                                         \
-    500u /* beyond that not for pre-votes in vain: a voter that comes back is to be asked soon */
+#define EARLY_ASK_MS   (32 * EARLY_PAUSE_MS)
 
 /* The leader this follower has is the dead one. Another one of the same term there never was. */
 static bool early_holds_dead(const struct core *c)

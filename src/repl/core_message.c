@@ -290,24 +290,23 @@ static bool guard_vote_result(struct core *c)
     return core_guarded(c, GUARD_VOTE_RESULT) && raft_state(&c->raft) != RAFT_CANDIDATE;
 }
 
-/* A pre-vote that was granted for the term that has begun meanwhile is counted for the next one (B25): the
- * candidate then deposes a leader whom all others follow. */
+/* A pre-vote counts for the next term alone. Nobody was asked for a later one; and one for the term that has
+ * begun meanwhile the library would count (B25): the candidate then deposes a leader whom all follow. */
 static bool guard_old_grant(struct core *c, const struct message *m)
 {
-    return core_guarded(c, GUARD_OLD_GRANT) && m->vote_result.granted && m->vote_result.pre_vote &&
-           m->term == raft_current_term(&c->raft);
+    uint64_t next = raft_current_term(&c->raft) + 1;
+    return m->vote_result.granted && m->vote_result.pre_vote &&
+           (m->term > next || (m->term < next && core_guarded(c, GUARD_OLD_GRANT)));
 }
 
 static void core_receive_vote_result(struct core *c, const struct message *m)
 {
     bool counts = core_early_answered(c, m);
-    bool impossible = m->vote_result.granted && m->vote_result.pre_vote &&
-                      m->term > raft_current_term(&c->raft) + 1; /* nobody was asked for that term */
-    if (guard_vote_result(c) || impossible) {
+    if (guard_vote_result(c) || guard_old_grant(c, m)) {
         core_drop(c, m, "no result of this vote");
         return;
     }
-    if (!counts || guard_old_grant(c, m)) {
+    if (!counts) {
         return;
     }
     struct raft_message raw = core_raw_message(c, m, RAFT_REQUEST_VOTE_RESULT);
