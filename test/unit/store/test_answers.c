@@ -187,6 +187,18 @@ START_TEST(what_a_client_disowned_is_refused_as_long_as_a_copy_can_be_good)
 }
 END_TEST
 
+START_TEST(a_client_that_has_no_answers_left_is_known_as_long_as_a_copy_can_be_good)
+{
+    static const struct arrival arrivals[] = {
+        {1, 1, 1, 10 + LIFE, 10, ANSWERS_NEW, DKV_OK},
+        {1, 2, 2, KEPT + LIFE, KEPT, ANSWERS_NEW, DKV_OK},
+        {1, 3, 3, 1, KEPT, ANSWERS_REFUSED, DKV_TOO_LATE},                /* disowns, and leaves no answer */
+        {1, 2, 2, KEPT + LIFE, 11 + KEPT, ANSWERS_REFUSED, DKV_TOO_LATE}, /* its first write is due */
+    };
+    PLAY(arrivals);
+}
+END_TEST
+
 START_TEST(a_sequence_that_cannot_be_is_refused_and_disowns_nothing)
 {
     static const struct arrival arrivals[] = {
@@ -486,6 +498,18 @@ START_TEST(a_client_that_disowns_much_takes_less_memory_at_once)
 }
 END_TEST
 
+START_TEST(a_client_with_a_full_window_may_write_as_soon_as_it_disowns_one)
+{
+    struct answers *c = answers_new();
+    struct state_result out;
+    for (uint64_t i = 0; i <= CLIENT_ANSWERS_MAX; i++) { /* short answers */
+        struct write_id id = identity(1, 2 * i + 1, i < CLIENT_ANSWERS_MAX ? 1 : 2, 100);
+        ck_assert_int_eq(offer(c, &id, 10, i + 1, &out), ANSWERS_NEW);
+    }
+    answers_free(c);
+}
+END_TEST
+
 START_TEST(answers_have_a_bound_in_bytes)
 {
     static uint8_t large[VALUE_BYTES_MAX];
@@ -523,6 +547,41 @@ START_TEST(silent_clients_are_forgotten_a_few_at_a_time)
     }
     ck_assert_uint_eq(answers_count(c), 1);
     ck_assert_uint_eq(tree_keys(answers_tree(c)), 2);
+    answers_free(c);
+}
+END_TEST
+
+START_TEST(a_silent_client_with_many_long_answers_leaves_none_of_them_behind)
+{
+    struct answers *c = answers_new();
+    struct state_result out;
+    for (uint64_t i = 1; i <= 500; i++) {
+        struct write_id id = identity(1, 2 * i, 1, 100);
+        ck_assert_int_eq(offer(c, &id, 10, i, &out), ANSWERS_NEW);
+    }
+    for (uint64_t i = 1; i <= 10; i++) {
+        struct write_id id = identity(2, 2 * i + 1, 1, 100 + KEPT);
+        ck_assert_int_eq(offer(c, &id, 50 + KEPT, 500 + i, &out), ANSWERS_NEW);
+        answers_free(reloaded(c, 500 + i));
+    }
+    ck_assert_uint_eq(tree_keys(answers_tree(c)), 1);
+    answers_free(c);
+}
+END_TEST
+
+START_TEST(a_busy_client_does_not_keep_a_silent_one_from_being_forgotten)
+{
+    struct answers *c = answers_new();
+    struct state_result out;
+    for (uint64_t client = 1; client <= 2; client++) {
+        struct write_id id = identity(client, 1, 1, 100);
+        ck_assert_int_eq(offer(c, &id, 10 * client, client, &out), ANSWERS_NEW);
+    }
+    for (uint64_t i = 2; i <= 6; i++) {
+        struct write_id id = identity(1, i, i, i * KEPT / 4 + LIFE);
+        ck_assert_int_eq(offer(c, &id, i * KEPT / 4, 1 + i, &out), ANSWERS_NEW);
+    }
+    ck_assert_uint_eq(answers_count(c), 1);
     answers_free(c);
 }
 END_TEST
@@ -651,6 +710,10 @@ START_TEST(a_record_that_cannot_be_is_refused)
         {TEXT(NAME),
          TEXT(HEAD("\3", "\2") FIRST SECOND SLOT("\3", "\1", "\0", "\377", NONE) FREE),
          {.version = 1}},
+        {TEXT(NAME),
+         TEXT(HEAD("\3", "\1") FIRST SLOT("\2", "\1", "\0", "\0", NONE) SLOT("\3", "\1", "\0", "\377", NONE)
+                  FREE),
+         {.version = 1}}, /* the rest of another answer */
         {TEXT(SEQ("\2")), TEXT(REST), {.version = 1, .id = 1}},
         {TEXT(SEQ("\2")), TEXT(U64("\5")), {.version = 1}},
         {TEXT(SEQ("\2")), TEXT(U64("\5") "\2"), {.version = 1}},
@@ -676,14 +739,18 @@ Suite *answers_suite(void)
     tcase_add_test(t, a_copy_that_might_outlive_the_answer_is_refused);
     tcase_add_test(t, an_answer_goes_when_nobody_asked_for_it_in_time_and_its_copies_are_late_by_then);
     tcase_add_test(t, what_a_client_disowned_is_refused_as_long_as_a_copy_can_be_good);
+    tcase_add_test(t, a_client_that_has_no_answers_left_is_known_as_long_as_a_copy_can_be_good);
     tcase_add_test(t, a_sequence_that_cannot_be_is_refused_and_disowns_nothing);
     tcase_add_test(t, every_part_of_an_answer_comes_back);
     tcase_add_test(t, random_copies_are_applied_once_at_most_also_across_snapshots);
     tcase_add_test(t, a_full_table_refuses_new_clients_until_old_ones_are_forgotten);
     tcase_add_test(t, a_client_that_only_asks_for_more_is_refused_until_it_disowns);
     tcase_add_test(t, a_client_that_disowns_much_takes_less_memory_at_once);
+    tcase_add_test(t, a_client_with_a_full_window_may_write_as_soon_as_it_disowns_one);
     tcase_add_test(t, answers_have_a_bound_in_bytes);
     tcase_add_test(t, silent_clients_are_forgotten_a_few_at_a_time);
+    tcase_add_test(t, a_silent_client_with_many_long_answers_leaves_none_of_them_behind);
+    tcase_add_test(t, a_busy_client_does_not_keep_a_silent_one_from_being_forgotten);
     tcase_add_test(t, every_failed_allocation_is_told);
     tcase_add_test(t, a_record_that_cannot_be_is_refused);
     suite_add_tcase(s, t);

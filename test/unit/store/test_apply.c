@@ -180,6 +180,23 @@ START_TEST(a_touch_changes_the_time_to_live_and_nothing_else)
 }
 END_TEST
 
+START_TEST(a_touch_is_the_same_beside_a_view_and_the_view_does_not_see_it)
+{
+    put("k", "v", 0);
+    put("k", "v", 0);
+    uint64_t hash = state_hash(s);
+    struct state_view *view = state_view_open(s);
+    apply((struct command){.op = COMMAND_TOUCH, .key = slice_str("k"), .ttl_ms = 70});
+    ck_assert_uint_eq(get("k").expires, 101);
+    ck_assert_uint_eq(get("k").id, 2);
+    ck_assert_uint_eq(get("k").version, 2);
+    ck_assert_uint_eq(state_next_expiry(s), 101);
+    ck_assert_uint_eq(state_view_hash(view), hash);
+    while (!state_view_close(view)) {
+    }
+}
+END_TEST
+
 /* ---- numbers ------------------------------------------------------------------------------------------ */
 
 static const struct {
@@ -225,6 +242,14 @@ START_TEST(the_sum_of_a_json_number_is_one)
     put("n", VALUE_JSON_MARK, 1000);
     r = apply((struct command){.op = COMMAND_INCR, .key = slice_str("n"), .delta = 1});
     ck_assert_int_eq(r.err, DKV_NOT_A_NUMBER);
+}
+END_TEST
+
+START_TEST(an_incr_answers_with_the_sum_alone_also_if_the_value_before_is_wanted)
+{
+    put("n", "41", 0);
+    struct command c = {.op = COMMAND_INCR, .key = slice_str("n"), .delta = 1, .want_previous = true};
+    assert_text(apply(c).value, "42");
 }
 END_TEST
 
@@ -337,6 +362,9 @@ START_TEST(a_key_lock_or_fence_of_another_shard_is_refused_and_so_is_one_without
     }
     struct command fenced = {
         .op = COMMAND_PUT, .key = slice_str("k"), .fence = slice_of(large, sizeof large)};
+    ck_assert_int_eq(apply(fenced).err, DKV_TOO_LARGE);
+    fenced.fence = slice_str("lock"); /* a good fence does not make up for a bad key */
+    fenced.key = slice_of(large, sizeof large);
     ck_assert_int_eq(apply(fenced).err, DKV_TOO_LARGE);
     state_free(other);
 }
@@ -549,6 +577,27 @@ START_TEST(a_scan_downwards_gives_the_keys_of_a_prefix_below_a_key)
 }
 END_TEST
 
+static bool count_and_stop(void *ctx, const struct state_item *item)
+{
+    (void)item;
+    ++*(unsigned *)ctx;
+    return false;
+}
+
+START_TEST(a_scan_downwards_stops_when_told_and_finds_nothing_of_a_prefix_longer_than_any_key)
+{
+    static uint8_t large[4 * KEY_BYTES_MAX];
+    unsigned n = 0;
+    memset(large, 'a', sizeof large);
+    put("a", "v", 0);
+    put("b", "v", 0);
+    state_scan_down(s, slice_of(large, sizeof large), (struct slice){0}, count_and_stop, &n);
+    ck_assert_uint_eq(n, 0);
+    state_scan_down(s, (struct slice){0}, (struct slice){0}, count_and_stop, &n);
+    ck_assert_uint_eq(n, 1);
+}
+END_TEST
+
 /* ---- memory ------------------------------------------------------------------------------------------- */
 
 static const struct command needy[] = {
@@ -605,8 +654,10 @@ Suite *apply_suite(void)
     tcase_add_test(t, a_value_before_is_given_only_if_it_is_wanted);
     tcase_add_test(t, a_put_sets_clears_or_keeps_the_time_to_live);
     tcase_add_test(t, a_touch_changes_the_time_to_live_and_nothing_else);
+    tcase_add_test(t, a_touch_is_the_same_beside_a_view_and_the_view_does_not_see_it);
     tcase_add_loop_test(t, an_incr_adds_to_a_number_or_says_that_it_is_none, 0, COUNT(sums));
     tcase_add_test(t, the_sum_of_a_json_number_is_one);
+    tcase_add_test(t, an_incr_answers_with_the_sum_alone_also_if_the_value_before_is_wanted);
     tcase_add_test(t, a_lock_is_taken_kept_and_given_back_by_its_token_alone);
     tcase_add_test(t, a_fenced_write_is_done_only_while_its_token_holds_the_lock);
     tcase_add_test(t, a_key_lock_or_fence_of_another_shard_is_refused_and_so_is_one_without_bytes);
@@ -620,6 +671,7 @@ Suite *apply_suite(void)
     tcase_add_test(t, what_version_1_does_not_know_is_no_command_in_it);
     tcase_add_test(t, hash_and_verdict_move_index_and_log_time_alone);
     tcase_add_loop_test(t, a_scan_downwards_gives_the_keys_of_a_prefix_below_a_key, 0, COUNT(downs));
+    tcase_add_test(t, a_scan_downwards_stops_when_told_and_finds_nothing_of_a_prefix_longer_than_any_key);
     tcase_add_loop_test(t, every_failed_allocation_of_a_command_is_told, 0, COUNT(needy));
     suite_add_tcase(suite, t);
     return suite;

@@ -309,6 +309,27 @@ START_TEST(a_transaction_is_done_as_a_whole_or_not_at_all)
 }
 END_TEST
 
+/* So many that some meet in the index by hash. */
+START_TEST(each_of_many_keys_in_a_transaction_sees_what_was_done_to_itself)
+{
+    struct buf body = {0};
+    char key[16];
+    txn_put_counts(&body, &(struct txn_counts){.then_ops = TXN_OPS_MAX});
+    for (unsigned i = 0; i < TXN_OPS_MAX; i++) {
+        snprintf(key, sizeof key, "k%u", i % (TXN_OPS_MAX / 2));
+        txn_put_op(&body, &(struct txn_op){TXN_INCR, slice_str(key), .delta = 1});
+    }
+    ck_assert_int_eq(apply((struct command){.op = COMMAND_TXN, .value = buf_slice(&body)}, 0).err, DKV_OK);
+    for (unsigned i = 0; i < TXN_OPS_MAX / 2; i++) {
+        struct state_item item;
+        snprintf(key, sizeof key, "k%u", i);
+        ck_assert_int_eq(state_get(s, slice_str(key), &item), DKV_OK);
+        assert_text(item.value, "2");
+    }
+    buf_fini(&body);
+}
+END_TEST
+
 START_TEST(a_comparison_passes_over_the_mark_of_json)
 {
     static const struct {
@@ -536,6 +557,7 @@ Suite *apply_many_suite(void)
     tcase_add_test(t, a_key_that_is_due_stays_until_it_is_expired);
     tcase_add_test(t, the_events_of_one_entry_are_numbered_from_zero);
     tcase_add_loop_test(t, a_transaction_is_done_as_a_whole_or_not_at_all, 0, COUNT(txns));
+    tcase_add_test(t, each_of_many_keys_in_a_transaction_sees_what_was_done_to_itself);
     tcase_add_test(t, a_comparison_passes_over_the_mark_of_json);
     tcase_add_test(t, a_body_that_is_none_is_refused_and_so_is_one_with_a_key_of_another_shard);
     tcase_add_test(t, results_that_are_too_large_undo_the_transaction);

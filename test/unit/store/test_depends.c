@@ -115,6 +115,34 @@ START_TEST(a_token_that_is_now_makes_the_shard_depend_on_now)
 }
 END_TEST
 
+/* Else a replica that counts anew from a snapshot would give up later than the others. */
+START_TEST(a_shard_that_is_depended_on_again_and_again_counts_once)
+{
+    struct depends *d = depends_new();
+    for (uint64_t index = 1; index <= 5000; index++) {
+        ck_assert_int_eq(merge_one(d, 1, index), DKV_OK);
+    }
+    ck_assert(!reads_now(d));
+    depends_free(d);
+}
+END_TEST
+
+START_TEST(now_stands_alone_also_if_it_begins_in_the_middle_of_a_token)
+{
+    struct depends *d = depends_new();
+    for (uint32_t first = 4; !reads_now(d); first += 100) {
+        struct token t = {0};
+        for (uint32_t shard = first; shard < first + 100; shard++) {
+            token_add(&t, (struct token_place){.shard = shard, .index = UINT64_MAX});
+        }
+        ck_assert_int_eq(depends_merge(d, SELF, &t), DKV_OK);
+        token_fini(&t);
+    }
+    ck_assert_uint_eq(tree_keys(depends_tree(d)), 1);
+    depends_free(d);
+}
+END_TEST
+
 START_TEST(every_failed_allocation_is_told)
 {
     for (unsigned now = 0; now < 2; now++) {
@@ -188,6 +216,8 @@ Suite *depends_suite(void)
     tcase_add_test(t, random_tokens_leave_the_highest_index_of_each_other_shard);
     tcase_add_test(t, more_than_a_token_holds_is_now_for_good_at_the_same_place_also_after_a_snapshot);
     tcase_add_test(t, a_token_that_is_now_makes_the_shard_depend_on_now);
+    tcase_add_test(t, a_shard_that_is_depended_on_again_and_again_counts_once);
+    tcase_add_test(t, now_stands_alone_also_if_it_begins_in_the_middle_of_a_token);
     tcase_add_test(t, every_failed_allocation_is_told);
     tcase_add_test(t, a_record_that_cannot_be_is_refused);
     suite_add_tcase(s, t);

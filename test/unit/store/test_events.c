@@ -195,6 +195,21 @@ START_TEST(an_event_of_the_largest_key_and_value_fits)
 }
 END_TEST
 
+START_TEST(an_event_that_is_larger_than_the_whole_ring_stays_until_the_next)
+{
+    static const uint8_t value[EVENTS_BYTES_MIN + 1];
+    struct event event = {.kind = EVENT_PUT, .version = 1, .key = slice_str("a")};
+    struct events *e = events_new(4096);
+    event.value = slice_of(value, sizeof value);
+    ck_assert_int_eq(events_begin(e, 0), DKV_OK);
+    for (event.index = 1; event.index <= 2; event.index++) {
+        ck_assert_int_eq(events_add(e, &event), DKV_OK);
+        ck_assert_uint_eq(events_gone(e), event.index - 1);
+    }
+    events_free(e);
+}
+END_TEST
+
 START_TEST(a_place_that_no_event_can_have_is_one_all_the_same)
 {
     struct event event = {.kind = EVENT_DELETE, .index = 9, .version = 1, .key = slice_str("a")};
@@ -351,6 +366,7 @@ Suite *events_suite(void)
     tcase_add_test(t, a_watcher_sees_all_from_its_place_on_or_is_told_that_some_went);
     tcase_add_test(t, a_ring_that_begins_late_knows_nothing_of_what_was_before);
     tcase_add_test(t, an_event_of_the_largest_key_and_value_fits);
+    tcase_add_test(t, an_event_that_is_larger_than_the_whole_ring_stays_until_the_next);
     tcase_add_test(t, a_place_that_no_event_can_have_is_one_all_the_same);
     tcase_add_test(t, of_many_shards_each_has_a_small_ring_with_all_of_the_newest_entry);
     tcase_add_test(t, every_failed_allocation_is_told);

@@ -295,6 +295,9 @@ static size_t put_word(struct buf *out, const char *word)
     case 's': /* a record that is cut off */
         stream_put_block(out, 2, slice_str("12345678123456781234"));
         return 1;
+    case 'c': /* one without the value it says it has: id 5, version 1, key a, 9 bytes */
+        stream_put_block(out, 2, slice_of("\5\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0\11\0\0\0a", 25));
+        return 1;
     case 'm': /* a map, of no bytes: its hash is that of nothing */
         stream_put_block(out, 3, slice_str(""));
         return 1;
@@ -341,11 +344,13 @@ START_TEST(a_stream_that_makes_no_sense_is_refused_though_its_checksums_are_righ
         {"Hra11rb21k", DKV_CORRUPT, false, 2},
         {"Hra11ra11", DKV_CORRUPT, false, 1}, /* the same key again, in the next block */
         {"Hrb11ra11", DKV_CORRUPT, false, 1},
+        {"Hra11rc11rb11", DKV_CORRUPT, false, 2},
         {"Hr011", DKV_CORRUPT, false, 0},
         {"Hra10", DKV_CORRUPT, false, 0},
         {"Hra31", DKV_CORRUPT, false, 0}, /* id 15 in a snapshot of index 10 */
         {"He", DKV_CORRUPT, false, 0},
         {"Hs", DKV_CORRUPT, false, 0},
+        {"Hc", DKV_CORRUPT, false, 0},
         {"Hm", DKV_CORRUPT, false, 0},
         {"HH", DKV_CORRUPT, false, 0},
         {"Hk", DKV_CORRUPT, false, 0},

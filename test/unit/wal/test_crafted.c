@@ -129,6 +129,48 @@ START_TEST(records_that_their_reader_finds_contradictory_are_refused_with_their_
 }
 END_TEST
 
+START_TEST(a_whole_batch_of_what_is_no_record_is_refused)
+{
+    static const struct {
+        uint8_t body[16];
+        uint32_t flags;
+        dkv_err err;
+        const char *why;
+    } cases[] = {
+        {{RECORD_COMMIT, [4] = 0x01, 0x10, [8] = 1}, 0, DKV_CORRUPT, "make no sense"}, /* SHARDS_MAX + 1 */
+        {{RECORD_VOTE}, 0, DKV_CORRUPT, "make no sense"},                              /* cut */
+        {{9}, 0, DKV_UNSUPPORTED, "record of kind 9"},
+        {{0}, BATCH_PACKED, DKV_CORRUPT, "cannot be unpacked"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct segment_owner o = owner();
+        struct batch_header h = {.generation = 1, .number = 1, .flags = cases[i].flags};
+        struct buf image = {0};
+        struct buf b = {0};
+        put_head(&image, SMALL);
+        batch_begin(&b);
+        buf_put(&b, slice_of(cases[i].body, sizeof cases[i].body));
+        batch_finish(&b, &h, segment_seed(&o));
+        buf_put(&image, buf_slice(&b));
+        buf_fini(&b);
+        ck_assert_msg(open_with(&image, SMALL) == cases[i].err, "case %zu", i);
+        ck_assert_msg(strstr((const char *)rig.why.data, cases[i].why) != NULL, "case %zu", i);
+    }
+}
+END_TEST
+
+START_TEST(a_batch_that_is_left_out_is_missed_also_the_first)
+{
+    for (uint64_t missing = 1; missing <= 2; missing++) {
+        struct buf image = {0};
+        put_head(&image, SMALL);
+        put_batch(&image, missing == 1 ? 2 : 1, 1, BATCH_HEAD_BYTES + 32);
+        put_batch(&image, 3, 2, BATCH_HEAD_BYTES + 32);
+        check_refused(open_with(&image, SMALL), "a later one says that it was durable");
+    }
+}
+END_TEST
+
 /* A segment with a batch or without; the number of the batch is ten times its generation. */
 static void put_segment(uint64_t generation, uint64_t header_floor, uint64_t floor_record)
 {
@@ -220,6 +262,31 @@ START_TEST(a_last_file_with_the_header_of_an_older_segment_was_being_made)
 }
 END_TEST
 
+/* Else it would be removed, and the node would start without what it has promised. */
+START_TEST(a_last_file_without_a_header_that_was_in_use_is_not_taken_for_half_made)
+{
+    static const struct {
+        uint64_t first, last; /* generations */
+        size_t zeroed;        /* bytes of the last */
+    } cases[] = {{1, 1, SEGMENT_HEAD_BYTES}, {5, 5, SMALL}, {5, 6, SEGMENT_HEAD_BYTES}};
+    for (uint64_t generation = cases[_i].first; generation <= cases[_i].last; generation++) {
+        put_segment(generation, 1, generation);
+    }
+    memdisk_zero(rig.disk, rig_segment(cases[_i].last), 0, cases[_i].zeroed);
+    check_refused(rig_open(&rig), "the segment's header is damaged");
+    ck_assert_ptr_nonnull(memdisk_get(rig.disk, rig_segment(cases[_i].last)).data);
+}
+END_TEST
+
+START_TEST(who_only_reads_leaves_a_half_made_segment_and_finds_no_journal_in_it)
+{
+    put_segment(1, 1, 0);
+    memdisk_zero(rig.disk, rig_segment(1), 0, SMALL);
+    ck_assert_int_eq(journal_read(rig.config.disk, &(struct journal_replay){0}, &rig.why), DKV_NOT_FOUND);
+    ck_assert_ptr_nonnull(memdisk_get(rig.disk, rig_segment(1)).data);
+}
+END_TEST
+
 Suite *crafted_suite(void)
 {
     Suite *s = suite_create("crafted");
@@ -229,9 +296,13 @@ Suite *crafted_suite(void)
     tcase_add_test(t, a_batch_that_leaves_no_room_for_a_seal_is_refused);
     tcase_add_test(t, a_file_smaller_than_any_segment_is_refused_whatever_its_header_says);
     tcase_add_test(t, records_that_their_reader_finds_contradictory_are_refused_with_their_place);
+    tcase_add_test(t, a_whole_batch_of_what_is_no_record_is_refused);
+    tcase_add_test(t, a_batch_that_is_left_out_is_missed_also_the_first);
     tcase_add_test(t, a_journal_may_begin_where_a_floor_says_and_nowhere_else);
     tcase_add_test(t, a_batch_with_a_flag_of_later_stops_the_start);
     tcase_add_test(t, a_last_file_with_the_header_of_an_older_segment_was_being_made);
+    tcase_add_loop_test(t, a_last_file_without_a_header_that_was_in_use_is_not_taken_for_half_made, 0, 3);
+    tcase_add_test(t, who_only_reads_leaves_a_half_made_segment_and_finds_no_journal_in_it);
     suite_add_tcase(s, t);
     return s;
 }

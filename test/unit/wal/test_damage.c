@@ -1,4 +1,5 @@
 /* test_damage.c - a disk that lost what it had promised to keep is noticed. */
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/rng.h"
 #include "lib/caught.h"
@@ -318,6 +319,20 @@ START_TEST(a_mark_lost_with_the_closing_batch_loses_no_records)
 }
 END_TEST
 
+START_TEST(the_last_batch_before_a_crash_is_vouched_for_soon_after_the_start)
+{
+    rig_must_open(&rig);
+    rig_note(&rig, 1, "the last");
+    rig_write(&rig);
+    size_t in_it = used(LAST) - 8;
+    rig_crash(&rig, 1);
+    rig_must_open(&rig);
+    rig_idle(&rig, 2 * JOURNAL_IDLE_MS);
+    rig_crash(&rig, 2);
+    ck_assert(flip_is_refused(LAST, 8 * in_it));
+}
+END_TEST
+
 /* Open and close it. Returns its warnings, valid until the next call. */
 static const char *warnings_of_a_start(void)
 {
@@ -393,6 +408,7 @@ Suite *damage_suite(void)
     tcase_add_test(t, files_that_are_no_segments_are_left_alone);
     tcase_add_test(t, a_spare_segment_that_was_never_headed_is_made_again);
     tcase_add_test(t, a_mark_lost_with_the_closing_batch_loses_no_records);
+    tcase_add_test(t, the_last_batch_before_a_crash_is_vouched_for_soon_after_the_start);
     tcase_add_loop_test(t, a_tail_that_is_the_first_batch_of_its_segment_is_cut_with_one_warning, 0, 2);
     tcase_add_test(t, a_batch_embedded_in_a_value_is_not_taken_for_one);
     tcase_add_test(t, a_read_error_is_passed_on);

@@ -1,4 +1,5 @@
 /* test_format.c - segment headers, batch headers and records, to bytes and back. */
+#include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/reader.h"
 #include "wal/batch.h"
@@ -96,6 +97,45 @@ START_TEST(a_batch_is_of_one_owner_and_one_segment_and_no_flip_passes)
         b.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
     }
     buf_fini(&b);
+}
+END_TEST
+
+/* At a thousand batches a second they pass 32 bits in seven weeks. */
+START_TEST(the_numbers_of_a_batch_have_64_bits)
+{
+    struct batch_header h = {.generation = 5ull << 32, .number = 9ull << 32, .synced_through = 8ull << 32};
+    struct batch_header back;
+    struct buf b = {0};
+    batch_begin(&b);
+    batch_finish(&b, &h, 1);
+    ck_assert(batch_decode(buf_slice(&b), 1, h.generation, &back));
+    ck_assert_uint_eq(back.number, h.number);
+    ck_assert_uint_eq(back.synced_through, h.synced_through);
+    buf_fini(&b);
+}
+END_TEST
+
+START_TEST(a_batch_header_that_cannot_be_is_none_though_its_checksum_is_right)
+{
+    static const struct {
+        size_t at; /* 12: length; 32: synced through */
+        uint32_t value;
+        bool good;
+    } cases[] = {
+        {12, BATCH_HEAD_BYTES + 8, true},  {12, 0, false}, {12, BATCH_HEAD_BYTES - 8, false},
+        {12, BATCH_HEAD_BYTES + 4, false}, {32, 8, true},  {32, 9, false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct batch_header back;
+        struct buf b = {0};
+        batch_begin(&b);
+        record_put_vote(&b, 1, 2, 3);
+        batch_finish(&b, &(struct batch_header){.generation = 5, .number = 9}, 1);
+        buf_patch_u32(&b, cases[i].at, cases[i].value);
+        buf_patch_u32(&b, 4, crc32c_more(1, slice_of(b.data + 8, BATCH_HEAD_BYTES - 8)));
+        ck_assert_msg(batch_decode(buf_slice(&b), 1, 5, &back) == cases[i].good, "case %zu", i);
+        buf_fini(&b);
+    }
 }
 END_TEST
 
@@ -281,6 +321,8 @@ Suite *format_suite(void)
     tcase_add_test(t, only_names_of_segments_are_names_of_segments);
     tcase_add_test(t, a_segment_header_returns_as_it_went_and_no_flip_passes);
     tcase_add_test(t, a_batch_is_of_one_owner_and_one_segment_and_no_flip_passes);
+    tcase_add_test(t, the_numbers_of_a_batch_have_64_bits);
+    tcase_add_test(t, a_batch_header_that_cannot_be_is_none_though_its_checksum_is_right);
     tcase_add_test(t, a_batch_is_found_behind_damaged_ones_up_to_the_last_byte);
     tcase_add_test(t, records_of_every_length_return_as_they_went);
     tcase_add_test(t, marks_replicas_and_floors_return_as_they_went);

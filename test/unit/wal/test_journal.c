@@ -192,6 +192,18 @@ START_TEST(a_large_turn_becomes_several_batches)
 }
 END_TEST
 
+START_TEST(a_long_batch_is_written_packed_and_leaves_no_backlog)
+{
+    rig.config.segment_bytes = 16 * SMALL;
+    rig_must_open(&rig);
+    rig_entries(&rig, 0, 1, 20, 1000);
+    rig_write(&rig);
+    ck_assert_uint_eq(rig.durable, 1);
+    ck_assert_uint_lt(used(1), 10000);
+    ck_assert_uint_eq(journal_backlog(rig.journal), 0);
+}
+END_TEST
+
 START_TEST(a_full_segment_is_followed_by_the_one_made_when_it_was_half_full)
 {
     rig_must_open(&rig);
@@ -282,6 +294,38 @@ START_TEST(commit_marks_ride_with_the_next_batch_and_wait_for_their_entries)
     rig_crash(&rig, 5);
     rig_must_open(&rig); /* is sound: no commit index above the last entry seen */
     ck_assert(!rig.commit_too_early);
+}
+END_TEST
+
+START_TEST(a_commit_index_that_rises_often_between_two_batches_takes_one_mark)
+{
+    rig_must_open(&rig);
+    rig_entries(&rig, 0, 1, 50, 0);
+    rig_write(&rig);
+    size_t before = used(1);
+    for (uint64_t index = 1; index <= 50; index++) {
+        rig_commit(&rig, 0, index);
+    }
+    rig_close(&rig);
+    ck_assert_uint_lt(used(1), before + 100);
+}
+END_TEST
+
+START_TEST(commit_marks_that_do_not_fit_a_batch_go_with_the_next)
+{
+    struct entry e = {.term = 1, .type = ENTRY_BARRIER};
+    rig_must_open(&rig);
+    for (uint32_t group = 0; group < 84; group++) { /* a batch has no room for all their marks, too */
+        journal_put_entries(rig.journal, group, 1, &e, 1);
+        journal_set_commit(rig.journal, group, 1);
+    }
+    rig_turn(&rig);
+    for (unsigned i = 0; i < 20; i++) { /* one that fits no segment would have new ones made for ever */
+        memdisk_step(rig.disk);
+    }
+    ck_assert_uint_eq(rig.durable, 1);
+    rig_idle(&rig, 2 * JOURNAL_IDLE_MS);
+    ck_assert_uint_eq(rig.durable, 2);
 }
 END_TEST
 
@@ -433,6 +477,35 @@ START_TEST(a_failed_write_is_told_once_and_nothing_is_durable_after_it)
 }
 END_TEST
 
+START_TEST(a_batch_whose_write_failed_is_not_durable)
+{
+    rig_must_open(&rig);
+    memdisk_fail_write(rig.disk, 0, DKV_IO);
+    rig_vote(&rig, 0, 1, 1);
+    rig_write(&rig);
+    ck_assert_uint_eq(rig.failures, 1);
+    ck_assert_uint_eq(rig.durables, 0);
+    ck_assert_uint_eq(journal_durable(rig.journal), 0);
+}
+END_TEST
+
+START_TEST(of_two_writes_that_fail_together_one_is_told)
+{
+    rig_must_open(&rig);
+    rig_entries(&rig, 0, 1, 1, 2500);
+    rig_turn(&rig);
+    ck_assert(memdisk_step(rig.disk)); /* the batch; now the next segment is being made */
+    rig_vote(&rig, 0, 1, 1);
+    rig_turn(&rig);
+    ck_assert_uint_eq(memdisk_pending(rig.disk), 2);
+    for (unsigned i = 0; i < 2; i++) {
+        memdisk_fail_write(rig.disk, 0, DKV_IO);
+        ck_assert(memdisk_step(rig.disk));
+    }
+    ck_assert_uint_eq(rig.failures, 1);
+}
+END_TEST
+
 /* One entry after the other on a full disk, until nothing becomes durable any more; returns how many were
  * put.
  */
@@ -486,6 +559,8 @@ START_TEST(who_stops_putting_entries_when_it_is_crowded_has_room_for_votes)
         rig_must_open(&rig);
         ck_assert(journal_is_crowded(rig.journal));
     }
+    struct entry e = {.term = 1, .type = ENTRY_BARRIER};
+    ck_assert(!journal_carry_entries(rig.journal, 0, i, &e, 1));
     for (uint64_t term = 1; term <= SMALL / CROWDED_PART / 200; term++) {
         uint64_t before = rig.durable;
         rig_vote(&rig, 0, term, 1);
@@ -672,17 +747,22 @@ Suite *journal_suite(void)
     tcase_add_test(t, a_client_alone_never_waits);
     tcase_add_test(t, nothing_waits_for_company_on_a_fast_disk_or_when_the_journal_closes);
     tcase_add_test(t, a_large_turn_becomes_several_batches);
+    tcase_add_test(t, a_long_batch_is_written_packed_and_leaves_no_backlog);
     tcase_add_test(t, a_full_segment_is_followed_by_the_one_made_when_it_was_half_full);
     tcase_add_test(t, batches_wait_for_a_segment_that_is_still_being_made);
     tcase_add_test(t, a_spare_segment_smaller_than_the_next_batch_is_passed_over);
     tcase_add_test(t, marks_are_written_once_after_idleness);
     tcase_add_test(t, commit_marks_ride_with_the_next_batch_and_wait_for_their_entries);
+    tcase_add_test(t, a_commit_index_that_rises_often_between_two_batches_takes_one_mark);
+    tcase_add_test(t, commit_marks_that_do_not_fit_a_batch_go_with_the_next);
     tcase_add_test(t, closing_writes_what_is_left_and_a_mark);
     tcase_add_test(t, closing_is_legal_at_every_step);
     tcase_add_test(t, what_is_put_after_closing_is_ignored);
     tcase_add_test(t, closing_while_starting_waits_for_the_start);
     tcase_add_test(t, the_owner_may_close_inside_a_callback);
     tcase_add_test(t, a_failed_write_is_told_once_and_nothing_is_durable_after_it);
+    tcase_add_test(t, a_batch_whose_write_failed_is_not_durable);
+    tcase_add_test(t, of_two_writes_that_fail_together_one_is_told);
     tcase_add_test(t, without_room_for_a_segment_batches_wait_until_there_is);
     tcase_add_loop_test(t, who_stops_putting_entries_when_it_is_crowded_has_room_for_votes, 0, 2);
     tcase_add_test(t, closing_does_not_wait_for_room);

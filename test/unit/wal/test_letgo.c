@@ -225,6 +225,94 @@ START_TEST(files_of_the_reserve_are_used_again_and_go_with_it)
 }
 END_TEST
 
+/* A life without jobs leaves many files that nobody needs; the next one has jobs. */
+static void leave_free_files(struct twin *t)
+{
+    twin_init(t, 1);
+    t->rig.config.jobs = NULL;
+    twin_begin_life(t, twin_open(t, 1));
+    twin_entry(t, 2, 1);
+    while (count_files(&t->rig) < 12) {
+        overwrite(t, 1, 20);
+    }
+    twin_replica(t, 2);
+    settle(t);
+    rig_crash(&t->rig, 1);
+    t->rig.config.jobs = &t->jobs;
+}
+
+/* The floor that was read may be in the page cache alone. */
+START_TEST(no_file_is_removed_before_the_start_has_made_the_floor_durable)
+{
+    struct twin t;
+    leave_free_files(&t);
+    uint64_t last = twin_open(&t, 1);
+    journal_set_reserve(t.rig.journal, 0);
+    ck_assert_ptr_null(t.job);
+    twin_begin_life(&t, last);
+    rig_drain(&t.rig);
+    journal_set_reserve(t.rig.journal, 0);
+    ck_assert_ptr_nonnull(t.job);
+    twin_fini(&t);
+}
+END_TEST
+
+static void count_close(void *ctx, dkv_err err)
+{
+    struct rig *r = ctx;
+    r->closes += err == DKV_OK;
+    r->journal = NULL;
+}
+
+START_TEST(closing_waits_for_the_removal_under_way_and_begins_no_other)
+{
+    struct twin t;
+    leave_free_files(&t);
+    twin_begin_life(&t, twin_open(&t, 1));
+    rig_drain(&t.rig);
+    journal_set_reserve(t.rig.journal, 0);
+    journal_close(t.rig.journal, count_close, &t.rig);
+    rig_drain(&t.rig);
+    ck_assert_uint_eq(t.rig.closes, 0);
+    twin_work(&t);
+    ck_assert_uint_eq(t.rig.closes, 1);
+    twin_fini(&t);
+}
+END_TEST
+
+/* Were the next one removed, the next start would miss it. */
+START_TEST(a_file_that_cannot_be_removed_is_a_failure_and_leaves_no_gap)
+{
+    struct twin t;
+    leave_free_files(&t);
+    twin_begin_life(&t, twin_open(&t, 1));
+    memdisk_fail_call(t.rig.disk, 0, DKV_IO);
+    journal_set_reserve(t.rig.journal, 0);
+    settle(&t);
+    ck_assert_uint_eq(t.rig.failures, 1);
+    rig_crash(&t.rig, 1);
+    twin_open(&t, 1);
+    twin_fini(&t);
+}
+END_TEST
+
+START_TEST(files_of_another_size_are_neither_used_again_nor_kept_in_reserve)
+{
+    for (unsigned has_jobs = 0; has_jobs < 2; has_jobs++) {
+        struct twin t;
+        leave_free_files(&t);
+        t.rig.config.segment_bytes += SMALL;
+        t.rig.config.jobs = has_jobs == 1 ? &t.jobs : NULL;
+        twin_begin_life(&t, twin_open(&t, 1));
+        journal_set_reserve(t.rig.journal, UINT64_MAX);
+        overwrite(&t, 1, 60);
+        ck_assert((twin_lowest_segment(&t) > 1) == (has_jobs == 1));
+        twin_look_after_crash(&t, 1);
+        twin_fini(&t);
+    }
+}
+END_TEST
+
 /* Where the batches of a segment end. */
 static size_t batches_end(struct slice image, uint64_t generation)
 {
@@ -321,6 +409,29 @@ START_TEST(a_new_replica_or_a_received_snapshot_ends_a_pin)
         twin_open(&t, 6);
         twin_fini(&t);
     }
+}
+END_TEST
+
+START_TEST(a_new_replica_does_not_inherit_the_commit_index_of_the_old_one_by_a_restart)
+{
+    struct twin t;
+    twin_init(&t, 6);
+    t.rig.config.jobs = NULL;
+    twin_begin_life(&t, twin_open(&t, 6));
+    twin_entry(&t, 2, 1);
+    twin_entry(&t, 2, 2);
+    journal_set_commit(t.rig.journal, 2, 2);
+    rig_write(&t.rig);
+    twin_replica(&t, 2);
+    rig_close(&t.rig);
+    twin_begin_life(&t, twin_open(&t, 6));
+    twin_entry(&t, 2, 1);
+    journal_set_commit(t.rig.journal, 2, 1);
+    rig_write(&t.rig);
+    rig_crash(&t.rig, 1);
+    twin_open(&t, 6);
+    ck_assert_uint_eq(t.seen.groups[2].commit, 1);
+    twin_fini(&t);
 }
 END_TEST
 
@@ -483,9 +594,14 @@ Suite *letgo_suite(void)
     tcase_add_test(t, a_group_that_writes_rarely_is_carried_and_holds_nothing_back);
     tcase_add_test(t, a_group_with_unreleased_entries_pins_until_they_are_released);
     tcase_add_test(t, files_of_the_reserve_are_used_again_and_go_with_it);
+    tcase_add_test(t, no_file_is_removed_before_the_start_has_made_the_floor_durable);
+    tcase_add_test(t, closing_waits_for_the_removal_under_way_and_begins_no_other);
+    tcase_add_test(t, a_file_that_cannot_be_removed_is_a_failure_and_leaves_no_gap);
+    tcase_add_test(t, files_of_another_size_are_neither_used_again_nor_kept_in_reserve);
     tcase_add_test(t, a_batch_leaves_nothing_of_the_page_in_which_it_ends);
     tcase_add_test(t, entries_that_cannot_be_released_are_carried_whole_or_not_at_all);
     tcase_add_test(t, a_new_replica_or_a_received_snapshot_ends_a_pin);
+    tcase_add_test(t, a_new_replica_does_not_inherit_the_commit_index_of_the_old_one_by_a_restart);
     tcase_add_test(t, what_must_be_carried_never_fills_what_it_empties);
     tcase_add_test(t, every_flip_in_segments_made_of_old_ones_is_noticed_or_harmless);
     tcase_add_test(t, a_journal_is_read_without_being_touched_by_whomever);
