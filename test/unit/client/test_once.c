@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/reader.h"
+#include "proto/native.h"
 #include "proto/txn.h"
 
 #include <check.h>
@@ -175,6 +176,20 @@ START_TEST(a_request_that_brings_an_identity_keeps_it)
 }
 END_TEST
 
+START_TEST(a_write_with_the_callers_identity_does_not_wait_for_room_among_the_clients_own)
+{
+    struct rig r;
+    struct probe p;
+    const struct write_id id = {.client = "somebody else", .sequence = 1000000, .lowest_unanswered = 1000000};
+    once_init(&r, 1);
+    probe_start(&r, &p, &(struct request){.op = OP_PUT, .id = id});
+    rig_come_up(&r);
+    ck_assert(rig_until_request(&r));
+    ck_assert_uint_eq(r.last.write.sequence, id.sequence);
+    rig_fini(&r);
+}
+END_TEST
+
 /* What is left unanswered at the deadline counts as unknown: so nothing is sent that will be. */
 START_TEST(a_write_refused_by_every_node_until_the_deadline_is_unavailable)
 {
@@ -201,6 +216,124 @@ START_TEST(a_write_refused_by_every_node_until_the_deadline_is_unavailable)
 }
 END_TEST
 
+/* Only that would turn a certain "not applied" into an unknown outcome. */
+START_TEST(just_before_the_deadline_all_is_sent_again_but_a_write_that_is_known_not_to_be_applied)
+{
+    static const struct {
+        enum op op;
+        dkv_err answer;
+        unsigned requests;
+        dkv_err end;
+    } cases[] = {
+        {OP_PUT, DKV_UNAVAILABLE, 1, DKV_UNAVAILABLE},
+        {OP_PUT, DKV_UNKNOWN, 2, DKV_UNKNOWN},
+        {OP_GET, DKV_UNAVAILABLE, 2, DKV_UNAVAILABLE},
+    };
+    struct rig r;
+    struct probe p;
+    once_init(&r, 1);
+    probe_start(&r, &p, &(struct request){.op = cases[_i].op});
+    rig_come_up(&r);
+    rig_pass(&r, RIG_TIMEOUT - CLIENT_LAST_MS / 2);
+    rig_answer(&r, &r.last, cases[_i].answer);
+    rig_pass(&r, CLIENT_LAST_MS);
+    ck_assert_uint_eq(r.requests, cases[_i].requests);
+    ck_assert_int_eq(p.err, cases[_i].end);
+    rig_fini(&r);
+}
+END_TEST
+
+/* ---- whose answer it is ------------------------------------------------------------------------------- */
+
+START_TEST(an_answer_that_comes_after_its_call_has_ended_is_that_of_no_other)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, 1);
+    probe_put(&r, &p, CLIENT_PATIENCE_MIN_MS / 2); /* too short to give the connection up */
+    rig_come_up(&r);
+    rig_pass(&r, CLIENT_PATIENCE_MIN_MS / 2);
+    ck_assert_int_eq(p.err, DKV_UNKNOWN);
+    const struct rig_sent late = r.last;
+    rig_answer(&r, &late, DKV_OK);
+    for (unsigned i = 0; i < CONN_INFLIGHT_MAX; i++) { /* one of them takes its place */
+        probe_put(&r, &p, 0);
+        rig_tick(&r);
+        rig_answer(&r, &late, DKV_OK);
+        ck_assert_uint_eq(p.fired, 0);
+        rig_answer(&r, &r.last, DKV_CONDITION);
+        ck_assert_int_eq(p.err, DKV_CONDITION);
+    }
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(answers_find_their_calls_wherever_the_stream_is_cut)
+{
+    for (size_t piece = 1; piece < 40; piece++) {
+        struct rig r;
+        struct probe calls[CALLS];
+        struct buf out = {0};
+        once_init(&r, 1);
+        for (size_t k = 0; k < CALLS; k++) {
+            probe_put(&r, &calls[k], 0);
+        }
+        rig_come_up(&r);
+        rig_tick(&r);
+        for (uint32_t k = 0; k < CALLS; k++) {
+            native_put_reply(&out, r.last.id - k, &(struct reply){.value = slice_of("value", k)});
+        }
+        for (size_t at = 0; at < out.len; at += piece) {
+            rig_bytes(&r, r.last.conn, slice_of(out.data + at, out.len - at < piece ? out.len - at : piece));
+        }
+        for (size_t k = 0; k < CALLS; k++) {
+            ck_assert(calls[k].fired == 1 && calls[k].err == DKV_OK);
+        }
+        ck_assert_uint_eq(r.core.conns[r.last.conn].in.len, 0); /* or it would grow with every answer */
+        buf_fini(&out);
+        rig_fini(&r);
+    }
+}
+END_TEST
+
+START_TEST(a_node_that_refuses_the_greeting_or_answers_something_else_is_left_at_once)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, RIG_ENDPOINTS);
+    probe_put(&r, &p, 0);
+    ck_assert(rig_until_dial(&r));
+    rig_connect(&r, r.last_dialed);
+    struct rig_sent hello = {.id = r.hello_id[r.last_dialed] + (uint32_t)_i, .conn = r.last_dialed};
+    rig_answer(&r, &hello, DKV_LIMIT);
+    rig_pass(&r, CLIENT_BACKOFF_MAX_MS);
+    ck_assert_uint_eq(r.requests, 0);
+    ck_assert_uint_eq(r.conns[r.last_dialed].endpoint, 1);
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(a_call_that_is_used_again_has_no_doubt_left_from_its_last_write)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, 1);
+    probe_put(&r, &p, 0);
+    rig_come_up(&r);
+    ck_assert(rig_until_request(&r));
+    rig_answer(&r, &r.last, DKV_UNKNOWN);
+    ck_assert(rig_until_request(&r));
+    rig_answer(&r, &r.last, DKV_OK);
+    client_core_call(&r.core, &p.call, r.now_ms);
+    ck_assert(rig_until_request(&r));
+    ck_assert_uint_eq(r.last.write.sequence, 2);
+    rig_answer(&r, &r.last, DKV_LIMIT);
+    ck_assert_int_eq(p.err, DKV_LIMIT);
+    ck_assert_uint_eq(p.call.attempts, 1);
+    rig_fini(&r);
+}
+END_TEST
+
 /* ---- time --------------------------------------------------------------------------------------------- */
 
 START_TEST(until_is_by_the_clock_of_the_node_asked_and_new_for_each_copy)
@@ -219,6 +352,22 @@ START_TEST(until_is_by_the_clock_of_the_node_asked_and_new_for_each_copy)
     rig_come_up(&r);
     ck_assert(rig_until_request(&r));
     ck_assert_uint_eq(r.last.until, rig_node_ms(&r) + WRITE_LIFE_MS);
+    rig_fini(&r);
+}
+END_TEST
+
+/* Its "not applied" has to arrive while the call still waits. */
+START_TEST(a_node_is_given_a_little_less_time_than_the_call_has_left)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, 1);
+    probe_put(&r, &p, 1000);
+    rig_come_up(&r);
+    r.now_ms += 400;
+    ck_assert(rig_until_request(&r));
+    ck_assert_uint_gt(r.last.timeout_ms, 500);
+    ck_assert_uint_lt(r.last.timeout_ms, 600);
     rig_fini(&r);
 }
 END_TEST
@@ -362,6 +511,24 @@ START_TEST(once_in_doubt_no_copy_is_good_for_longer_than_the_first)
     }
     ck_assert_int_eq(p.err, DKV_UNKNOWN); /* long before its deadline */
     ck_assert_uint_ge(rig_node_ms(&r), until);
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(a_write_in_doubt_ends_with_its_life_though_an_older_call_waits_on)
+{
+    struct rig r;
+    struct probe get;
+    struct probe p;
+    once_init(&r, 1);
+    probe_start(&r, &get, &(struct request){.op = OP_GET, .timeout_ms = 2 * WRITE_LIFE_MS});
+    probe_put(&r, &p, 2 * WRITE_LIFE_MS);
+    rig_come_up(&r);
+    ck_assert(rig_until_request(&r));
+    rig_close(&r, r.last.conn, "broken");
+    rig_pass(&r, WRITE_LIFE_MS);
+    ck_assert_int_eq(p.err, DKV_UNKNOWN);
+    ck_assert_uint_eq(get.fired, 0);
     rig_fini(&r);
 }
 END_TEST
@@ -569,6 +736,15 @@ Suite *once_suite(void)
     tcase_add_test(t, a_refusal_that_the_shard_remembers_ends_the_doubt);
     tcase_add_test(t, once_in_doubt_no_copy_is_good_for_longer_than_the_first);
     tcase_add_test(t, no_outcome_is_ever_wrong_and_few_are_unknown);
+    tcase_add_test(t, a_write_with_the_callers_identity_does_not_wait_for_room_among_the_clients_own);
+    tcase_add_loop_test(
+        t, just_before_the_deadline_all_is_sent_again_but_a_write_that_is_known_not_to_be_applied, 0, 3);
+    tcase_add_test(t, an_answer_that_comes_after_its_call_has_ended_is_that_of_no_other);
+    tcase_add_test(t, answers_find_their_calls_wherever_the_stream_is_cut);
+    tcase_add_loop_test(t, a_node_that_refuses_the_greeting_or_answers_something_else_is_left_at_once, 0, 2);
+    tcase_add_test(t, a_call_that_is_used_again_has_no_doubt_left_from_its_last_write);
+    tcase_add_test(t, a_node_is_given_a_little_less_time_than_the_call_has_left);
+    tcase_add_test(t, a_write_in_doubt_ends_with_its_life_though_an_older_call_waits_on);
     suite_add_tcase(s, t);
     return s;
 }

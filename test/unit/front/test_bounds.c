@@ -331,6 +331,64 @@ START_TEST(a_leader_cut_off_is_unavailable_within_an_election_timeout_and_its_wr
 }
 END_TEST
 
+START_TEST(an_answer_of_two_parts_promises_what_both_do_whichever_came_first)
+{
+    static const struct reply parts[] = {
+        {.consistency = READ_LINEARIZABLE, .has_bound = true}, /* each is weaker than the one before */
+        {.consistency = READ_SESSION, .has_bound = true},
+        {.consistency = READ_STALE},
+    };
+    struct world *w = running(1, 1);
+    for (size_t i = 0; i < 9; i++) {
+        struct router_call call = {.router = w->hosts[1].router};
+        const struct router_call part = call;
+        const struct reply *weaker = &parts[i / 3 > i % 3 ? i / 3 : i % 3];
+        struct reply whole = {0};
+        struct buf token = {0};
+        promise_add(&call, &part, &parts[i / 3]);
+        pass_ms(w, 30);
+        promise_add(&call, &part, &parts[i % 3]);
+        pass_ms(w, 40);
+        ck_assert(!promise_is_too_old(&call));
+        promise_put(&call, &whole, &token);
+        ck_assert_int_eq(whole.consistency, weaker->consistency);
+        ck_assert(whole.has_bound == weaker->has_bound);
+        ck_assert_uint_eq(whole.stale_ms, weaker->has_bound ? 70 : 0);
+    }
+    world_free(w);
+}
+END_TEST
+
+static struct world *busy;
+
+static void on_slow_page(struct router_call *call, const struct reply *reply)
+{
+    asked_done(call, reply);
+    busy->now_ms += 150;
+}
+
+START_TEST(a_page_that_grew_too_old_while_it_waited_for_its_turn_is_not_given)
+{
+    struct world *w = busy = running_with("k", "v");
+    uint32_t node = follower_of(w, 1);
+    struct request sure = get("k", READ_LINEARIZABLE);
+    struct request q = {.op = OP_SCAN, .shard = 1, .consistency = READ_STALE, .max_stale_ms = 100};
+    struct asked first;
+    struct asked second = {.call = {.request = q, .cb = asked_done}};
+    ask(w, node, &sure, &first);
+    cut_off(w, node, true);
+    first = (struct asked){.call = {.request = q, .cb = on_slow_page}};
+    router_submit(w->hosts[node].router, &first.call);
+    router_submit(w->hosts[node].router, &second.call);
+    router_turn(w->hosts[node].router);
+    pass_ms(w, 1000);
+    ck_assert(first.done && second.done);
+    ck_assert_int_eq(first.reply.err, DKV_OK);
+    ck_assert_int_eq(second.reply.err, DKV_UNAVAILABLE);
+    world_free(w);
+}
+END_TEST
+
 Suite *bounds_suite(void)
 {
     Suite *s = suite_create("bounds");
@@ -347,6 +405,8 @@ Suite *bounds_suite(void)
     tcase_add_test(t, an_answer_that_comes_late_tells_of_the_moment_of_the_question);
     tcase_add_test(t, a_lone_node_after_a_restart_serves_what_it_knew_and_claims_nothing);
     tcase_add_test(t, a_leader_cut_off_is_unavailable_within_an_election_timeout_and_its_writes_are_unknown);
+    tcase_add_test(t, an_answer_of_two_parts_promises_what_both_do_whichever_came_first);
+    tcase_add_test(t, a_page_that_grew_too_old_while_it_waited_for_its_turn_is_not_given);
     suite_add_tcase(s, t);
     return s;
 }

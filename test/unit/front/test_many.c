@@ -1,6 +1,8 @@
 /* test_many.c - mget and mput over several shards: order, parts that fail, bounds, identity. */
 #include "front/gather.h"
+#include "front/many.h"
 #include "front/router_internal.h"
+#include "proto/txn.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
@@ -176,6 +178,50 @@ START_TEST(a_part_that_may_have_happened_is_unknown_and_the_others_are_told_apar
     mget(w, asker, keys, READ_LINEARIZABLE, &s);
     ck_assert_msg(strcmp(s.text, "then 1 3") == 0 || strcmp(s.text, "then !10 3") == 0, "%s", s.text);
     ck_assert_msg(unknown || strcmp(s.text, "then !10 3") == 0, "%s", s.text); /* not applied means that */
+    buf_fini(&body);
+    world_free(w);
+}
+END_TEST
+
+/* One shard is refused soon, for want of a leader; the other one has it in its log until the deadline. */
+START_TEST(an_mput_of_which_no_part_is_done_is_unknown_if_any_part_is)
+{
+    struct world *w = running(3, 3);
+    struct said s = {0};
+    char key[2][16];
+    char puts[64];
+    uint32_t leader = world_leader(w, 1);
+    uint32_t other = world_leader(w, 2) != leader ? 2 : 3;
+    ck_assert_uint_ne(world_leader(w, other), leader);
+    snprintf(puts, sizeof puts, "%s=1 %s=2", key_in(w, 1, key[0]), key_in(w, other, key[1]));
+    world_kill(w, leader % 3 + 1, false);
+    world_kill(w, (leader + 1) % 3 + 1, false);
+    pass_ms(w, 20); /* the links are known to be down */
+    mput(w, leader, puts, &s);
+    ck_assert_msg(strncmp(s.text, "!31 shard 1: ", 13) == 0, "%s", s.text);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(an_mget_tells_the_id_and_version_of_each_key)
+{
+    struct world *w = running(1, 1);
+    struct asked a;
+    struct request p = put("a", "1");
+    struct buf keys = {0};
+    struct buf body = {0};
+    struct txn_results results;
+    struct txn_result result;
+    ask(w, 1, &p, &a);
+    ask(w, 1, &p, &a);
+    mget_body(&keys, "a");
+    many_read(&(struct request){.op = OP_MGET, .value = buf_slice(&keys)},
+              replica_state(world_replica(w, 1, 1)), &body);
+    ck_assert_int_eq(txn_results_init(&results, buf_slice(&body)), DKV_OK);
+    ck_assert_int_eq(txn_next_result(&results, &result), DKV_OK);
+    ck_assert_uint_eq(result.id, a.reply.id);
+    ck_assert_uint_eq(result.version, 2);
+    buf_fini(&keys);
     buf_fini(&body);
     world_free(w);
 }
@@ -519,6 +565,8 @@ Suite *many_suite(void)
     tcase_add_test(t, a_node_that_leaves_answers_for_parts_that_never_went_out);
     tcase_add_loop_test(t, values_beyond_an_answers_room_are_there_for_the_asking, 0, 2);
     tcase_add_test(t, bodies_over_their_limits_are_refused_with_the_limits);
+    tcase_add_test(t, an_mput_of_which_no_part_is_done_is_unknown_if_any_part_is);
+    tcase_add_test(t, an_mget_tells_the_id_and_version_of_each_key);
     suite_add_tcase(s, t);
     return s;
 }

@@ -482,6 +482,87 @@ START_TEST(a_shard_that_remembers_no_more_takes_writes_that_did_not_ask_for_it)
 }
 END_TEST
 
+/* ---- attempts, with the answers made by hand ---------------------------------------------------------- */
+
+/* A write to shard 1 that is at its first attempt, of which the router knows nothing. */
+static void attempt_begin(struct world *w, struct router_call *call, const struct request *q)
+{
+    *call = (struct router_call){
+        .request = *q, .router = w->hosts[1].router, .shard = 1, .deadline_ms = UINT64_MAX};
+    once_admit(call);
+    ck_assert(once_stamp(call));
+}
+
+/* True: that was not the end, and it is at the next one. */
+static bool attempt_hears(struct router_call *call, dkv_err err, uint64_t log_time)
+{
+    if (!once_takes(call, &(struct reply){.err = err, .log_time = log_time})) {
+        return false;
+    }
+    list_remove(&call->link);
+    ck_assert(once_stamp(call));
+    return true;
+}
+
+/* Else the copy without would be applied beside one that is still on its way. */
+START_TEST(a_write_gives_its_identity_up_only_if_that_is_the_nodes_and_no_copy_is_in_doubt)
+{
+    enum { PLAIN, IN_DOUBT, CLIENTS, OTHER_LIMIT };
+    struct world *w = running(1, 1);
+    for (int how = PLAIN; how <= OTHER_LIMIT; how++) {
+        struct router_call call;
+        struct request q = how == CLIENTS ? count(w, 1, 1) : put("key", "v");
+        attempt_begin(w, &call, &q);
+        ck_assert(how != IN_DOUBT || attempt_hears(&call, DKV_UNKNOWN, 0));
+        bool goes_on = attempt_hears(&call, DKV_LIMIT, how == OTHER_LIMIT ? 0 : 1);
+        ck_assert(goes_on == (how == PLAIN || how == IN_DOUBT));
+        ck_assert(write_id_is_set(&call.request.id) == (how != PLAIN));
+        ck_assert(!goes_on || !attempt_hears(&call, DKV_OK, 1));
+    }
+    world_free(w);
+}
+END_TEST
+
+/* Else a node that once heard too late a time would have all its writes to that shard refused. */
+START_TEST(the_next_attempt_goes_by_the_log_time_that_a_refusal_told_be_it_later_or_earlier)
+{
+    static const uint64_t told[] = {100 * ANSWER_KEPT_MS, 10 * ANSWER_KEPT_MS};
+    struct world *w = running(1, 1);
+    struct router_call call;
+    struct request q = count(w, 1, 1);
+    attempt_begin(w, &call, &q);
+    for (size_t i = 0; i < 2; i++) {
+        ck_assert(attempt_hears(&call, DKV_TOO_LATE, told[i]));
+        ck_assert_uint_eq(call.request.id.not_after, told[i] + WRITE_LIFE_MS);
+    }
+    ck_assert(!attempt_hears(&call, DKV_TOO_LATE, told[1])); /* it was not for the time */
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_write_in_doubt_is_not_sent_without_its_identity_when_the_guessed_level_falls)
+{
+    struct world *w = world_new(3, 4, 3, 1);
+    struct asked a = {.call = {.request = put("key", "v"), .cb = asked_done}};
+    struct request g = get("key", READ_LINEARIZABLE);
+    for (uint32_t node = 1; node <= 3; node++) {
+        w->hosts[node].level = MAP_LEVEL_LEAST;
+        world_start(w, node);
+    }
+    pass_ms(w, 5000);
+    world_start(w, 4);
+    router_submit(w->hosts[4].router, &a.call);
+    router_turn(w->hosts[4].router);
+    a.call.in_doubt = true;
+    pass_ms(w, 4000);
+    ck_assert_int_eq(a.reply.err, DKV_UNKNOWN);
+    ck_assert(write_id_is_set(&a.call.request.id));
+    ask(w, 1, &g, &a);
+    ck_assert_int_eq(a.reply.err, DKV_NOT_FOUND);
+    world_free(w);
+}
+END_TEST
+
 Suite *once_suite(void)
 {
     Suite *s = suite_create("once");
@@ -505,6 +586,9 @@ Suite *once_suite(void)
     tcase_add_test(t, a_node_uses_no_more_identities_than_its_waiting_writes_need);
     tcase_add_test(t, when_slow_writes_hold_all_identities_back_others_go_without);
     tcase_add_test(t, a_shard_that_remembers_no_more_takes_writes_that_did_not_ask_for_it);
+    tcase_add_test(t, a_write_gives_its_identity_up_only_if_that_is_the_nodes_and_no_copy_is_in_doubt);
+    tcase_add_test(t, the_next_attempt_goes_by_the_log_time_that_a_refusal_told_be_it_later_or_earlier);
+    tcase_add_test(t, a_write_in_doubt_is_not_sent_without_its_identity_when_the_guessed_level_falls);
     suite_add_tcase(s, t);
     return s;
 }

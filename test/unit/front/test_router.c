@@ -1,5 +1,6 @@
 /* test_router.c - routing in simulated clusters: leaders, followers, nodes without a replica, lost
  * majorities. */
+#include "base/mem.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
@@ -296,6 +297,32 @@ START_TEST(pages_that_wait_for_their_turn_are_refused_when_the_node_stops)
 }
 END_TEST
 
+static uint32_t over_the_limit;
+
+static void on_one_of_many(struct router_call *call, const struct reply *reply)
+{
+    (void)call;
+    over_the_limit += reply->err == DKV_LIMIT;
+}
+
+START_TEST(a_node_takes_so_many_requests_at_once_and_refuses_the_rest)
+{
+    enum { CALLS = NODE_PENDING_MAX + 3 };
+    struct world *w = running(1, 1);
+    struct router_call *calls = mem_zalloc(CALLS, sizeof *calls);
+    ck_assert_ptr_nonnull(calls);
+    over_the_limit = 0;
+    for (uint32_t i = 0; i < CALLS; i++) {
+        calls[i] = (struct router_call){.request = get("k", READ_STALE), .cb = on_one_of_many};
+        router_submit(w->hosts[1].router, &calls[i]);
+    }
+    router_turn(w->hosts[1].router);
+    ck_assert_uint_eq(over_the_limit, 3);
+    world_free(w);
+    mem_free(calls);
+}
+END_TEST
+
 START_TEST(a_lost_data_directory_under_an_old_name_is_refused)
 {
     struct world *w = running(3, 1);
@@ -546,6 +573,7 @@ Suite *router_suite(void)
     tcase_add_test(t, many_puts_at_once_do_not_overshoot_the_memory_limit);
     tcase_add_test(t, one_key_written_again_and_again_does_not_fill_the_memory);
     tcase_add_test(t, the_leaders_memory_decides_and_followers_apply_whatever_was_taken);
+    tcase_add_test(t, a_node_takes_so_many_requests_at_once_and_refuses_the_rest);
     suite_add_tcase(s, t);
     return s;
 }

@@ -241,6 +241,24 @@ START_TEST(a_page_of_large_values_stays_within_its_bytes_and_has_at_least_one)
 }
 END_TEST
 
+/* No merge cuts it: a larger one would fit no frame. */
+START_TEST(a_page_of_one_shard_stays_within_its_bytes_however_many_are_asked_for)
+{
+    enum { BYTES = SCAN_BYTES_MAX / 2 };
+    struct world *w = running_large(1, 1);
+    struct asked a;
+    put_noise(w, 1, 3, BYTES);
+    struct request q = {.op = OP_SCAN, .shard = 1, .limit_bytes = UINT32_MAX};
+    ask(w, 1, &q, &a);
+    ck_assert_uint_eq(a.items, 2);
+    ck_assert_str_eq(a.next, "k2");
+    q.keys_only = true; /* values that are not shown take no room */
+    ask(w, 1, &q, &a);
+    ck_assert_uint_eq(a.items, 3);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_scan_without_one_of_the_shards_fails_and_says_which)
 {
     struct world *w = running(5, 4);
@@ -310,6 +328,7 @@ Suite *scan_suite(void)
     tcase_add_loop_test(t, a_page_of_large_values_stays_within_its_bytes_and_has_at_least_one, 0, 2);
     tcase_add_test(t, a_body_without_memory_is_known_to_be_none);
     tcase_add_test(t, a_scan_without_one_of_the_shards_fails_and_says_which);
+    tcase_add_test(t, a_page_of_one_shard_stays_within_its_bytes_however_many_are_asked_for);
     suite_add_tcase(s, t);
     return s;
 }

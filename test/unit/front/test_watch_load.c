@@ -179,6 +179,45 @@ START_TEST(one_poll_reads_all_there_is_however_many_turns_it_takes)
 }
 END_TEST
 
+START_TEST(an_answer_stays_within_its_bytes_however_many_are_asked_for)
+{
+    struct world *w = running_large(1, 1);
+    struct watcher one;
+    watcher_init(&one, w, "k", true);
+    one.q.limit_bytes = UINT32_MAX;
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    put_noise(w, 1, 3, SCAN_BYTES_MAX / 5 * 2);
+    for (uint32_t events = 2; events > 0; events--) {
+        ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+        ck_assert_uint_eq(one.events, events);
+    }
+    watcher_fini(&one);
+    world_free(w);
+}
+END_TEST
+
+/* One of this cluster is beyond the log; one of another is within it, and means nothing all the same. */
+START_TEST(a_cursor_of_another_log_begins_anew_and_says_so_at_a_node_without_a_replica_too)
+{
+    struct world *w = running(4, 1);
+    struct token elsewhere = {.cluster = TOKEN_CLUSTER(w->map->cluster)};
+    elsewhere.cluster = _i == 0 ? elsewhere.cluster : (uint16_t)(elsewhere.cluster % 65535u + 1);
+    token_add(&elsewhere, (struct token_place){.shard = 1, .index = _i == 0 ? 1000 : 1});
+    do_put(w, 1, "k", "old");
+    for (uint32_t node = 1; node <= 4; node++) {
+        struct watcher one;
+        watcher_init(&one, w, "k", false);
+        token_encode(&elsewhere, &one.cursor);
+        ck_assert_int_eq(watcher_poll(&one, node), DKV_COMPACTED);
+        ck_assert_int_eq(watcher_poll(&one, node), DKV_OK);
+        ck_assert_uint_eq(one.n, 0);
+        watcher_fini(&one);
+    }
+    token_fini(&elsewhere);
+    world_free(w);
+}
+END_TEST
+
 /* Before any events: else they would be held, of all other shards, for as long as that one takes. */
 START_TEST(a_cursor_that_lacks_a_shard_gets_its_place_and_is_told_that_it_missed_some)
 {
@@ -249,6 +288,9 @@ Suite *watch_load_suite(void)
     tcase_add_loop_test(t, a_prefix_sees_its_keys_whether_their_tag_is_settled_by_it_or_not, 0, 3);
     tcase_add_test(t, a_cursor_that_lacks_a_shard_gets_its_place_and_is_told_that_it_missed_some);
     tcase_add_test(t, a_watch_of_more_shards_than_a_cursor_holds_is_refused_for_good);
+    tcase_add_test(t, an_answer_stays_within_its_bytes_however_many_are_asked_for);
+    tcase_add_loop_test(t, a_cursor_of_another_log_begins_anew_and_says_so_at_a_node_without_a_replica_too, 0,
+                        2);
     suite_add_tcase(s, t);
     return s;
 }
