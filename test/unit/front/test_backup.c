@@ -299,6 +299,24 @@ START_TEST(clients_do_not_take_all_places_that_followers_need)
 }
 END_TEST
 
+START_TEST(copies_that_were_given_up_do_not_keep_their_places_for_good)
+{
+    struct world *w = running(1, SNAPSHOT_READ_MAX + 1);
+    struct asked a;
+    struct request q;
+    for (uint32_t shard = 1; shard <= SNAPSHOT_READ_MAX + 1; shard++) {
+        fill_shard(w, shard);
+        q = read_snapshot(w, 1, shard, 1);
+        ask(w, 1, &q, &a);
+    }
+    ck_assert(a.reply.more);
+    pass_ms(w, SNAPSHOT_SERVE_IDLE_MS);
+    ask(w, 1, &q, &a);
+    ck_assert(a.reply.err == DKV_OK && !a.reply.more);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_node_that_ends_answers_who_reads_from_it)
 {
     for (unsigned steps = 0; steps < 30; steps++) {
@@ -330,6 +348,7 @@ Suite *backup_suite(void)
     tcase_add_test(t, a_snapshot_is_taken_only_when_none_is_new_enough);
     tcase_add_test(t, what_cannot_be_given_is_refused);
     tcase_add_test(t, clients_do_not_take_all_places_that_followers_need);
+    tcase_add_test(t, copies_that_were_given_up_do_not_keep_their_places_for_good);
     tcase_add_test(t, a_node_that_ends_answers_who_reads_from_it);
     suite_add_tcase(s, t);
     return s;

@@ -691,6 +691,31 @@ START_TEST(a_node_whose_last_write_fails_does_not_end_as_if_all_were_well)
 }
 END_TEST
 
+static dkv_err space_of_removed(struct disk *d, struct disk_space *out)
+{
+    (void)d;
+    (void)out;
+    return DKV_NOT_FOUND;
+}
+
+/* Writes to its open files would still succeed, but no start would find them. */
+START_TEST(a_node_whose_directory_is_removed_ends)
+{
+    begin(1, FLOOR);
+    struct host *h = &world->hosts[1];
+    struct disk *d = memdisk_disk(_i == 0 ? h->disk : h->files);
+    const struct disk_ops *usual = d->ops;
+    struct disk_ops ops = *usual;
+    ops.space = space_of_removed;
+    d->ops = &ops;
+    pass_ms(world, FLOOR_LOOK_MS + 100);
+    ck_assert_uint_eq(h->ended, FATAL_STORAGE);
+    ck_assert_str_eq(h->why, "the data directory was removed");
+    d->ops = usual;
+    world_start(world, 1);
+}
+END_TEST
+
 START_TEST(health_names_the_reason)
 {
     struct router_call call = {.request = {.op = OP_HEALTH}, .cb = on_health};
@@ -755,6 +780,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, the_journal_keeps_fewer_files_for_reuse_when_the_data_shrinks);
     tcase_add_test(t, a_write_that_waited_for_the_disks_in_vain_is_not_told_that_nobody_leads);
     tcase_add_test(t, a_node_whose_last_write_fails_does_not_end_as_if_all_were_well);
+    tcase_add_loop_test(t, a_node_whose_directory_is_removed_ends, 0, 2);
     tcase_add_test(t, health_names_the_reason);
     tcase_add_test(t, a_node_that_refuses_puts_just_below_its_memory_limit_is_not_healthy);
     suite_add_tcase(s, t);

@@ -678,6 +678,12 @@ START_TEST(a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own)
     }
     restart(away);
     await_fetched(away, 1);
+    if (_i >= 4) { /* all is there, and is still being read back when the next term begins */
+        while (world->hosts[away].node->snapshots->fetch.state != FETCH_LOADING) {
+            must(world_step(world, world->now_ms + 1000));
+        }
+        world->hosts[away].jobs_ms = world->now_ms + 2000;
+    }
     world_kill(world, first, true);
     fill(MANY);
     await_content(away, MANY);
@@ -782,7 +788,7 @@ Suite *snapshots_suite(void)
                         2);
     tcase_add_test(t, a_file_that_is_replaced_meanwhile_is_fetched_to_its_end);
     tcase_add_test(t, a_leader_that_can_read_no_snapshot_says_so_and_hands_over);
-    tcase_add_loop_test(t, a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own, 0, 4);
+    tcase_add_loop_test(t, a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own, 0, 6);
     tcase_add_test(t, a_read_that_waits_for_what_the_snapshot_holds_is_served_by_it);
     tcase_add_test(t, a_node_can_be_closed_at_any_step);
     suite_add_tcase(s, t);

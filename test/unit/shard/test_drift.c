@@ -75,6 +75,8 @@ START_TEST(the_first_answer_of_a_replica_counts_and_one_too_many_does_not)
     uint64_t hash = 0;
     drift_vote(&v, 1, A);
     drift_vote(&v, 1, B);
+    drift_vote(&v, 1, A); /* reports are repeated */
+    ck_assert_int_eq(drift_count(&v, voters, 3, false, &hash), DRIFT_OPEN);
     drift_vote(&v, 2, A);
     ck_assert_int_eq(drift_count(&v, voters, 3, false, &hash), DRIFT_AGREED);
     ck_assert_uint_eq(hash, A);

@@ -208,6 +208,21 @@ START_TEST(a_file_under_another_name_is_refused)
 }
 END_TEST
 
+/* No key gives it away. */
+START_TEST(the_empty_file_of_another_shard_is_refused)
+{
+    struct buf conf = {0};
+    struct state *state = state_new(1, ring);
+    members_encode(&members, &conf);
+    struct snapshot_head head = {
+        .cluster = map->cluster, .group = 2, .index = KEYS, .term = 4, .members = buf_slice(&conf)};
+    write_file(&source.id, &head, state);
+    refuses(DKV_CORRUPT);
+    state_free(state);
+    buf_fini(&conf);
+}
+END_TEST
+
 START_TEST(a_disk_that_cannot_read_is_no_damage)
 {
     write_good(1, map->cluster);
@@ -241,6 +256,7 @@ Suite *snapshot_load_suite(void)
     tcase_add_test(t, the_map_of_group_0_comes_back_as_it_was);
     tcase_add_test(t, what_is_missing_damaged_or_of_another_is_refused);
     tcase_add_loop_test(t, a_file_under_another_name_is_refused, 0, sizeof strangers / sizeof strangers[0]);
+    tcase_add_test(t, the_empty_file_of_another_shard_is_refused);
     tcase_add_test(t, a_disk_that_cannot_read_is_no_damage);
     tcase_add_test(t, loading_survives_every_failed_allocation);
     suite_add_tcase(s, t);
