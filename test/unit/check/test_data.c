@@ -39,8 +39,10 @@ static void put_rules(const struct history *h, struct buf *out)
 {
     struct rules rules;
     ck_assert_int_eq(rules_run(&rules, h), DKV_OK);
+    ck_assert_uint_eq(rules.broken, rules.n); /* this is what the judges go by */
     if (rules.n > 0) {
         const struct finding *f = &rules.findings[0];
+        ck_assert_uint_gt(f->text.len, 0);
         buf_reset(out);
         buf_put_text(out, f->rule);
         for (unsigned i = 0; i < RULES_LINES_MAX && f->lines[i] != 0; i++) {
@@ -112,11 +114,55 @@ START_TEST(each_history_has_its_expected_verdict_and_window)
 }
 END_TEST
 
+START_TEST(beyond_the_findings_that_are_kept_broken_rules_are_counted)
+{
+    static const char line[] = "{\"client\":1,\"op\":\"event\",\"key\":\"k\",\"shard\":1,\"id\":5}";
+    struct record_reader r = {.history = history_new()};
+    struct buf why = {0};
+    struct rules rules;
+    ck_assert_ptr_nonnull(r.history);
+    for (uint32_t n = 1; n <= 2 * RULES_FINDINGS_MAX + 1; n++) { /* heard again and again */
+        ck_assert_int_eq(record_read(&r, slice_str(line), n, &why), DKV_OK);
+    }
+    ck_assert_int_eq(rules_run(&rules, r.history), DKV_OK);
+    ck_assert_uint_eq(rules.n, RULES_FINDINGS_MAX);
+    ck_assert_uint_eq(rules.broken, 2 * RULES_FINDINGS_MAX);
+    rules_fini(&rules);
+    buf_fini(&why);
+    record_reader_fini(&r);
+    history_free(r.history);
+}
+END_TEST
+
+START_TEST(out_of_memory_the_rules_say_so_and_pass_nothing)
+{
+    static const char *const names[] = {"bad-id-names-two-values", "bad-value-of-a-failed-put",
+                                        "bad-page-of-two-moments", "bad-watch-skips-a-version",
+                                        "bad-lock-two-holders"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        struct history *h = load(names[i]);
+        dkv_err err = DKV_NO_MEMORY;
+        for (int n = 0; err != DKV_OK; n++) {
+            struct rules rules;
+            ck_assert_int_lt(n, 100); /* it succeeds in the end */
+            mem_fail_after(n);
+            err = rules_run(&rules, h);
+            mem_fail_after(-1);
+            ck_assert(err == DKV_NO_MEMORY || (err == DKV_OK && rules.broken == 1));
+            rules_fini(&rules);
+        }
+        history_free(h);
+    }
+}
+END_TEST
+
 Suite *data_suite(void)
 {
     Suite *suite = suite_create("data");
     TCase *all = tcase_create("all");
     tcase_add_test(all, each_history_has_its_expected_verdict_and_window);
+    tcase_add_test(all, beyond_the_findings_that_are_kept_broken_rules_are_counted);
+    tcase_add_test(all, out_of_memory_the_rules_say_so_and_pass_nothing);
     suite_add_tcase(suite, all);
     return suite;
 }

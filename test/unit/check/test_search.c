@@ -14,6 +14,7 @@ static enum search_verdict judge(const struct history *h, uint64_t states_max)
     struct check c;
     ck_assert_int_eq(check_run(&c, h, states_max), DKV_OK);
     enum search_verdict verdict = check_verdict(&c, 0);
+    ck_assert(c.undecided == (verdict == SEARCH_UNDECIDED)); /* else dkvctl would say "linearizable" */
     check_fini(&c);
     return verdict;
 }
