@@ -213,7 +213,7 @@ static bool record_is_answered(const struct model_op *op)
     return op->outcome == MODEL_OK || (op->verb == MODEL_GET && op->outcome == MODEL_NOT_FOUND);
 }
 
-/* What the operation says beside its value: a change, a read, or a change that may have removed the key. */
+/* What the operation says beside its value: a change or a read. */
 static struct fact record_fact_of(const struct record *r, uint32_t number)
 {
     static const enum fact_kind kinds[MODEL_VERBS] = {[MODEL_PUT] = FACT_WRITE,
@@ -227,9 +227,6 @@ static struct fact record_fact_of(const struct record *r, uint32_t number)
     f.value = swaps ? r->op.b : r->op.a;
     if (r->op.verb == MODEL_DELETE || (r->op.verb == MODEL_GET && r->op.outcome == MODEL_NOT_FOUND)) {
         f.value = model_missing();
-    }
-    if (r->op.outcome == MODEL_UNKNOWN && f.value.kind == MODEL_MISSING) {
-        f.kind = FACT_LOST;
     }
     f.client = r->client;
     f.call = r->call;
@@ -255,6 +252,10 @@ static dkv_err record_add(struct record_reader *reader, struct record *r, const 
     dkv_err err = record_fact_read_members(reader, root, &fact, why);
     if (err != DKV_OK) {
         return err;
+    }
+    bool removes = fact.kind == FACT_WRITE && (fact.value.kind == MODEL_MISSING || fact.lease != 0);
+    if (removes && r->op.outcome == MODEL_UNKNOWN) {
+        fact.kind = FACT_LOST;
     }
     if ((record_is_answered(&r->op) || fact.kind == FACT_LOST) && record_fact_tells(&fact)) {
         facts_add(history_facts(h), &fact);

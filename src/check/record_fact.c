@@ -159,7 +159,8 @@ dkv_err record_fact_read_members(struct record_reader *r, const struct json *roo
 
 bool record_fact_tells(const struct fact *f)
 {
-    return f->kind == FACT_LOST || f->id != 0 || f->lease != 0 || f->seen != FACTS_NONE ||
+    bool removes = f->kind == FACT_WRITE && f->value.kind == MODEL_MISSING;
+    return f->kind == FACT_LOST || removes || f->id != 0 || f->lease != 0 || f->seen != FACTS_NONE ||
            f->token != FACTS_NONE || f->bound != HISTORY_NEVER || f->consistency != READ_LINEARIZABLE;
 }
 

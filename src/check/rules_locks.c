@@ -5,10 +5,12 @@
 #include <inttypes.h>
 
 /* When the holder has to have stopped believing that he holds it: when he gave it back, or when his lease,
- * counted from his last question, was over. all: what is known of that token. */
+ * counted from his last question, was over. To give it back before that question does not count.
+ * all: what is known of that token, locks first. */
 static uint64_t lock_end(const struct rules *r, const uint32_t *all, uint32_t n, const struct fact *lock)
 {
     uint64_t end = 0;
+    uint64_t asked = 0;
     uint64_t dropped = UINT64_MAX;
     for (uint32_t i = 0; i < n; i++) {
         const struct fact *f = facts_get(r->facts, all[i]);
@@ -17,9 +19,10 @@ static uint64_t lock_end(const struct rules *r, const uint32_t *all, uint32_t n,
         }
         uint64_t lease = f->lease > UINT64_MAX - f->call ? UINT64_MAX : f->call + f->lease;
         if (f->kind == FACT_UNLOCK) {
-            dropped = f->call < dropped ? f->call : dropped;
-        } else if (lease > end) {
-            end = lease;
+            dropped = f->call >= asked && f->call < dropped ? f->call : dropped;
+        } else {
+            end = lease > end ? lease : end;
+            asked = f->call > asked ? f->call : asked;
         }
     }
     return end < dropped ? end : dropped;

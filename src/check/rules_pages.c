@@ -117,22 +117,14 @@ static void page_check(struct page_look *l)
     }
 }
 
-static int rules_by_page(const struct fact *a, const struct fact *b)
-{
-    return rules_cmp(a->group, b->group);
-}
-
 dkv_err rules_check_pages(struct rules *r)
 {
     uint32_t n = 0;
-    uint32_t *items = rules_select(r, BIT(FACT_ITEM), &n);
+    uint32_t *items = rules_select(r, BIT(FACT_ITEM), &n); /* page after page */
     const struct fact **by_key =
         mem_zalloc((size_t)history_keys(r->history) + 1, sizeof(const struct fact *));
     dkv_err err = items == NULL || by_key == NULL ? DKV_NO_MEMORY : DKV_OK;
     uint32_t at = 0;
-    if (err == DKV_OK) {
-        rules_sort(r, items, n, rules_by_page);
-    }
     for (uint32_t page = 0; page < facts_pages(r->facts) && err == DKV_OK; page++) {
         uint32_t begin = at;
         while (at < n && facts_get(r->facts, items[at])->group == page) {
