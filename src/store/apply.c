@@ -174,8 +174,6 @@ static void apply_once(struct apply *a, const struct token *token)
         apply_with(a, token);
         return;
     case ANSWERS_REPEATED:
-        a->out->repeated = true;
-        return;
     case ANSWERS_REFUSED:
         return;
     }

@@ -423,13 +423,11 @@ static dkv_err tree_own_neighbours(struct tree *t, struct tree_cursor *c)
 
 /* Deleting joins and levels nodes at once instead of leaving sparse ones to be swept up later: it costs one
  * more node copy in about one of fifteen deletes, and a tree that has shrunk takes no more memory than a
- * fresh one. False: there was nothing to do. */
-static bool tree_balance(struct tree *t, struct tree_cursor *c)
+ * fresh one. */
+static void tree_balance(struct tree *t, struct tree_cursor *c)
 {
-    bool changed = false;
     for (unsigned d = c->depth - 1; d > 0 && c->node[d]->count < tree_least(c, d); d--) {
         struct node *emptied = node_balance(c->node[d - 1], tree_pair(c, d));
-        changed = true;
         if (emptied == NULL) {
             break;
         }
@@ -439,9 +437,7 @@ static bool tree_balance(struct tree *t, struct tree_cursor *c)
     if (root->count == 0) {
         t->root = root->level > 0 ? root->children[0] : NULL;
         reclaim_drop(&t->reclaim, &root->item);
-        changed = true;
     }
-    return changed;
 }
 
 dkv_err tree_del_at(struct tree *t, struct tree_cursor *c)
@@ -461,14 +457,11 @@ dkv_err tree_del_at(struct tree *t, struct tree_cursor *c)
     struct record *gone = c->node[d]->records[c->at[d]];
     struct node *leaf = c->node[c->depth - 1];
     unsigned at = c->at[c->depth - 1];
-    bool inner = c->node[d] != leaf;
-    if (inner) {
+    if (c->node[d] != leaf) {
         node_replace(c->node[d], c->at[d], leaf->records[at]);
     }
     node_remove(leaf, at);
-    if (tree_balance(t, c) || inner) {
-        (void)tree_walk(t->root, record_key(gone), c);
-    }
+    tree_balance(t, c);
     tree_count_out(t, gone);
     return DKV_OK;
 }

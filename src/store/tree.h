@@ -50,8 +50,7 @@ const struct record *tree_find(const struct tree *t, struct slice key);
 const struct record *tree_look(const struct tree *t, struct slice key, struct tree_cursor *c);
 
 /* As tree_put() and tree_del() of the key that c was placed for by tree_look(), with no change since; to
- * delete it, it must be there, and tree_peek() may have told of it as well. Where it was c stands afterwards.
- */
+ * delete it, it must be there, and tree_peek() may have told of it as well. c is used up. */
 dkv_err tree_put_at(struct tree *t, struct tree_cursor *c, struct record *r) MUST_CHECK;
 dkv_err tree_del_at(struct tree *t, struct tree_cursor *c) MUST_CHECK;
 

@@ -213,7 +213,6 @@ static void duel_end(struct duel *d)
 static void duel_del(struct duel *d, struct slice key)
 {
     struct tree_cursor c;
-    size_t at = twin_seek(d->twin, key);
     bool there = twin_del(d->twin, key);
     if (rng_below(&d->rng, 2) == 0) {
         ensure(tree_del(d->tree, key) == (there ? DKV_OK : DKV_NOT_FOUND));
@@ -222,9 +221,6 @@ static void duel_del(struct duel *d, struct slice key)
     ensure((tree_look(d->tree, key, &c) != NULL) == there);
     if (there) {
         ensure(tree_del_at(d->tree, &c) == DKV_OK);
-        const struct record *r = tree_peek(&c);
-        ensure(r == NULL ? at == d->twin->n : twin_has(d->twin, at, record_key(r)));
-        ensure(tree_next(&c) == r);
     }
 }
 
