@@ -73,6 +73,7 @@ static void keeper_on_program_ended(struct keeper *k, int status)
         _exit(k->code);
     }
     process_signal_descendants(SIGTERM);
+    process_signal_descendants(SIGCONT);
     if (alarm(KEEPER_PATIENCE_S) != 0) {
         alarm(1); /* patience is over already */
     }
@@ -91,6 +92,19 @@ static void keeper_reap(struct keeper *k)
     }
 }
 
+static void keeper_signal_program(const struct keeper *k, int number)
+{
+    if (k->program != 0) {
+        (void)kill(k->program, number);
+    }
+}
+
+/* A terminal signals a whole process group. */
+static bool keeper_has_shared(const struct keeper *k, const siginfo_t *info)
+{
+    return info->si_code == SI_KERNEL && getpgid(k->program) == getpgrp();
+}
+
 static void keeper_on_signal(struct keeper *k, int number, const siginfo_t *info)
 {
     bool is_passed = number == SIGINT || number == SIGTERM || (number == SIGHUP && !process_is_nohup());
@@ -98,10 +112,11 @@ static void keeper_on_signal(struct keeper *k, int number, const siginfo_t *info
     if (number == SIGCHLD) {
         keeper_reap(k);
     } else if (number == KEEPER_KILL) {
+        keeper_signal_program(k, SIGKILL); /* also where /proc does not show it */
         process_signal_descendants(SIGKILL);
         alarm(1); /* for those that began meanwhile */
-    } else if (is_passed && k->program != 0 && info->si_code != SI_KERNEL) { /* a terminal tells it itself */
-        (void)kill(k->program, number);
+    } else if (is_passed && !keeper_has_shared(k, info)) {
+        keeper_signal_program(k, number);
     }
 }
 

@@ -59,9 +59,18 @@ static bool process_descends(pid_t pid, pid_t from)
     return pid == from;
 }
 
+/* In the /proc of another pid namespace the numbers are those of other processes. */
+static bool process_sees_itself(void)
+{
+    char self[16] = "";
+    uint64_t pid = 0;
+    return readlink("/proc/self", self, sizeof self - 1) > 0 &&
+           text_parse_u64(slice_str(self), &pid) == DKV_OK && (pid_t)pid == getpid();
+}
+
 void process_signal_descendants(int number)
 {
-    DIR *all = opendir("/proc");
+    DIR *all = process_sees_itself() ? opendir("/proc") : NULL;
     if (all == NULL) {
         return;
     }

@@ -18,8 +18,8 @@ struct process process_look(pid_t pid);
 /* This process ignores SIGHUP, as nohup(1) has it. */
 bool process_is_nohup(void);
 
-/* Send that signal to the children of this process, to theirs, and so on. One that begins meanwhile, or
- * belongs to another user, may go without. */
+/* Send that signal to the children of this process, to theirs, and so on. One that begins meanwhile, belongs
+ * to another user or is not in /proc may go without. */
 void process_signal_descendants(int number);
 
 #endif
