@@ -281,6 +281,35 @@ START_TEST(nothing_but_an_answer_may_come_over_a_dialed_connection)
 }
 END_TEST
 
+START_TEST(an_answer_counts_when_it_is_well_formed_and_the_first)
+{
+    bool refuses = _i % 2 == 1;
+    bool second = _i >= 2;
+    struct buf body = {0};
+    struct buf b = {0};
+    if (second) {
+        welcome_encode(&(struct welcome){.who = w.n2.self}, &body);
+        put_frame(FRAME_WELCOME, &body, &b);
+        buf_reset(&body);
+    }
+    if (refuses) {
+        refuse_encode(&(struct refuse){.who = w.n2.self, .err = DKV_LOCKED}, &body);
+    } else {
+        welcome_encode(&(struct welcome){.who = w.n2.self}, &body);
+    }
+    if (!second) {
+        buf_put_u8(&body, 0);
+    }
+    put_frame(refuses ? FRAME_REFUSE : FRAME_WELCOME, &body, &b);
+    stranger_answer(&w, &w.n1, &s);
+    stranger_say(&w, &s, buf_slice(&b));
+    ck_assert(s.closed);
+    side_says(&w.n1, second ? "up;answer n2 0;down;" : "");
+    buf_fini(&body);
+    buf_fini(&b);
+}
+END_TEST
+
 START_TEST(a_stranger_who_stays_silent_is_sent_away)
 {
     stranger_call(&w, &w.n2, &s);
@@ -299,6 +328,30 @@ START_TEST(a_hello_that_never_ends_is_sent_away)
     char filler[GREETING_FRAME_MAX] = {0};
     stranger_say(&w, &s, slice_of(filler, sizeof filler)); /* no more is kept than a greeting can have */
     ck_assert(s.closed);
+}
+END_TEST
+
+START_TEST(an_answer_that_never_ends_is_cut_off)
+{
+    stranger_answer(&w, &w.n1, &s);
+    stranger_say(&w, &s, slice_of("\x00\x00\x10\x00\x01\x02", 6)); /* a WELCOME of one megabyte */
+    ck_assert(!s.closed);
+    char filler[GREETING_FRAME_MAX] = {0};
+    stranger_say(&w, &s, slice_of(filler, sizeof filler));
+    ck_assert(s.closed);
+}
+END_TEST
+
+/* As a process that is stopped: its kernel takes the call. */
+START_TEST(an_answerer_who_stays_silent_is_given_up_and_called_again)
+{
+    stranger_answer(&w, &w.n1, &s);
+    world_pass(&w, HANDSHAKE_MS - 1);
+    ck_assert(!s.closed);
+    world_pass(&w, 1);
+    ck_assert(s.closed);
+    world_pass(&w, LINK_RETRY_MS);
+    side_says(&w.n1, "dial;");
 }
 END_TEST
 
@@ -417,8 +470,11 @@ Suite *hostile_suite(void)
     tcase_add_test(t, a_welcomed_peer_may_not_greet_again);
     tcase_add_test(t, an_answerer_that_is_not_the_one_we_called_is_not_believed);
     tcase_add_test(t, nothing_but_an_answer_may_come_over_a_dialed_connection);
+    tcase_add_loop_test(t, an_answer_counts_when_it_is_well_formed_and_the_first, 0, 4);
     tcase_add_test(t, a_stranger_who_stays_silent_is_sent_away);
     tcase_add_test(t, a_hello_that_never_ends_is_sent_away);
+    tcase_add_test(t, an_answer_that_never_ends_is_cut_off);
+    tcase_add_test(t, an_answerer_who_stays_silent_is_given_up_and_called_again);
     tcase_add_test(t, refused_strangers_who_do_not_read_hold_no_more_connections_than_silent_ones);
     tcase_add_test(t, silent_strangers_cannot_keep_a_peer_out);
     tcase_add_test(t, a_thousand_connections_of_one_peer_leave_one);

@@ -202,6 +202,10 @@ START_TEST(a_broken_link_is_told_and_dialed_again)
     }
     side_says(&w.n1, "");
     side_says(&w.n2, "");
+    pipe_break(w.pipes[w.pipe_count - 2]); /* the second time it is the same */
+    world_run(&w);
+    side_says(&w.n1, "down;");
+    side_says(&w.n2, "down;");
 }
 END_TEST
 
@@ -315,9 +319,40 @@ START_TEST(frames_of_any_pieces_are_heard_whole)
 }
 END_TEST
 
-START_TEST(what_was_queued_for_a_link_that_broke_is_not_sent_over_the_next)
+START_TEST(what_leaves_the_backlog_counts_as_drained)
 {
     world_greet(&w);
+    ck_assert(side_send(&w, &w.n1, "bulk", false));
+    size_t backlog = peers_backlog(w.n1.peers, 2);
+    ck_assert_uint_gt(backlog, 0);
+    world_run(&w);
+    ck_assert_uint_eq(peers_drained(w.n1.peers, 2), backlog);
+}
+END_TEST
+
+START_TEST(a_frame_longer_than_any_greeting_may_come_in_pieces)
+{
+    static char text[4 * GREETING_FRAME_MAX];
+    memset(text, 'x', sizeof text - 1);
+    struct pipe *p = world_connect(&w, &w.n1);
+    world_run(&w);
+    side_says(&w.n2, "hello n1;");
+    ck_assert(side_send(&w, &w.n1, text, false));
+    peers_flush(w.n1.peers);
+    while (pipe_pending(p, PIPE_B) > 0) {
+        pipe_deliver(p, PIPE_B, 1000);
+    }
+    ck_assert_uint_eq(w.n2.log.len, strlen("frame ;") + strlen(text));
+}
+END_TEST
+
+START_TEST(what_was_queued_for_a_link_that_broke_is_not_sent_over_the_next)
+{
+    world_connect(&w, &w.n1);
+    if (_i == 1) { /* the way back stands, and goes with it */
+        world_connect(&w, &w.n2);
+    }
+    world_run(&w);
     ck_assert(side_send(&w, &w.n1, "old", false));
     peers_rehello(w.n1.peers);
     world_run(&w);
@@ -326,6 +361,7 @@ START_TEST(what_was_queued_for_a_link_that_broke_is_not_sent_over_the_next)
     world_pass(&w, 0);
     world_connect(&w, &w.n1);
     world_run(&w);
+    world_run(&w); /* flushes the link that is up now */
     side_says(&w.n2, "hello n1;");
 }
 END_TEST
@@ -459,6 +495,25 @@ START_TEST(closing_waits_for_dials_and_turns_late_streams_away)
 }
 END_TEST
 
+/* The owner frees it all when it is told. */
+START_TEST(closed_is_told_once_when_the_last_dial_and_the_last_stream_are_gone)
+{
+    int closed = 0;
+    struct stranger caller = {0};
+    struct stranger callee = {0};
+    stranger_call(&w, &w.n1, &caller);
+    peers_close(w.n1.peers, on_closed, &closed);
+    world_run(&w);
+    ck_assert(caller.closed);
+    ck_assert_int_eq(closed, 0);
+    stranger_answer(&w, &w.n1, &callee);
+    ck_assert(callee.closed);
+    ck_assert_int_eq(closed, 1);
+    peers_free(w.n1.peers);
+    w.n1.peers = peers_new(&(struct peers_config){0}, &w.n1.self); /* for the teardown */
+}
+END_TEST
+
 START_TEST(a_new_address_counts_from_the_next_dial_on)
 {
     struct address to = {.host = "h", .port = 7002};
@@ -518,13 +573,16 @@ Suite *peers_suite(void)
     tcase_add_test(t, a_late_close_of_an_old_connection_leaves_the_new_link_alone);
     tcase_add_test(t, saying_hello_again_brings_the_new_identity);
     tcase_add_test(t, frames_of_any_pieces_are_heard_whole);
-    tcase_add_test(t, what_was_queued_for_a_link_that_broke_is_not_sent_over_the_next);
+    tcase_add_test(t, what_leaves_the_backlog_counts_as_drained);
+    tcase_add_test(t, a_frame_longer_than_any_greeting_may_come_in_pieces);
+    tcase_add_loop_test(t, what_was_queued_for_a_link_that_broke_is_not_sent_over_the_next, 0, 2);
     tcase_add_test(t, an_answer_waits_for_the_link_to_whoever_is_heard);
     tcase_add_test(t, answers_that_wait_go_with_their_asker);
     tcase_add_test(t, the_owner_hears_of_each_connection_over_which_answers_may_be_lost);
     tcase_add_test(t, over_the_bound_frames_are_dropped_and_counted);
     tcase_add_test(t, closing_inside_a_frame_is_fine);
     tcase_add_test(t, closing_waits_for_dials_and_turns_late_streams_away);
+    tcase_add_test(t, closed_is_told_once_when_the_last_dial_and_the_last_stream_are_gone);
     tcase_add_test(t, a_new_address_counts_from_the_next_dial_on);
     tcase_add_test(t, a_handshake_survives_every_failed_allocation);
     suite_add_tcase(s, t);

@@ -111,6 +111,24 @@ START_TEST(an_urgent_frame_overtakes_bulk_the_stream_has_no_room_for)
 }
 END_TEST
 
+START_TEST(bulk_does_not_ride_with_urgent_frames_into_a_full_stream)
+{
+    ck_assert_int_eq(put(1, 1u << 20, false), DKV_OK);
+    queue_flush(&queue, out);
+    ck_assert_int_eq(put(2, 100, false), DKV_OK);
+    for (uint64_t id = 3; id <= 4; id++) {
+        ck_assert_int_eq(put(id, 100, true), DKV_OK);
+        queue_flush(&queue, out);
+    }
+    pipe_run(wire);
+    queue_flush(&queue, out);
+    pipe_run(wire);
+    static const uint64_t want[] = {1, 3, 4, 2};
+    ck_assert_uint_eq(hearer.count, 4);
+    ck_assert_mem_eq(hearer.ids, want, sizeof want);
+}
+END_TEST
+
 START_TEST(bulk_over_its_bound_is_refused_and_comes_back_when_there_is_room)
 {
     uint64_t taken = 0;
@@ -185,6 +203,7 @@ Suite *queue_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, frames_of_one_turn_go_out_urgent_first);
     tcase_add_test(t, an_urgent_frame_overtakes_bulk_the_stream_has_no_room_for);
+    tcase_add_test(t, bulk_does_not_ride_with_urgent_frames_into_a_full_stream);
     tcase_add_test(t, bulk_over_its_bound_is_refused_and_comes_back_when_there_is_room);
     tcase_add_test(t, urgent_over_its_bound_is_refused);
     tcase_add_test(t, a_large_frame_goes_whole);

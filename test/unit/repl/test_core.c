@@ -223,6 +223,7 @@ static bool standby_keeps_a_dead_leader(uint32_t guards_off)
 {
     struct bench b;
     bench_start(&b, 2, 1, "1V2s3V", guards_off);
+    b.now += ELECTION_MS; /* the time counts from when it was heard, not from the start */
     receive(&b, 3, 2, append(1, 1, 1, NULL, 0));
     b.now += ELECTION_MS - 1;
     b.sent_n = 0;
@@ -417,6 +418,17 @@ START_TEST(a_leader_that_contradicts_what_is_committed_stops_the_replica)
     receive(&b, 1, 2, append(1, 1, 3, entries, 2));
     ck_assert_uint_eq(core_commit(b.core), 3);
     receive(&b, 3, 3, append(2, 2, 3, &other, 1)); /* another entry 3: aborts */
+}
+END_TEST
+
+/* The library itself does not know what was committed before the restart. */
+START_TEST(a_heartbeat_against_what_was_committed_before_a_restart_stops_it)
+{
+    struct bench b;
+    struct entry entries[] = {change(1, "1V2V3V"), command(2), command(2)};
+    struct core_saved saved = {.term = 2, .commit = 3, .first = 1, .entries = entries, .n = 3};
+    bench_restart(&b, 2, &saved, 0);
+    receive(&b, 3, 3, append(3, 3, 3, NULL, 0)); /* aborts */
 }
 END_TEST
 
@@ -627,6 +639,22 @@ START_TEST(the_heir_is_told_to_stand_when_it_has_the_whole_log) /* B22 */
 }
 END_TEST
 
+START_TEST(the_heir_that_nobody_named_is_the_voter_with_most_of_the_log)
+{
+    uint64_t ahead = 2 + (uint64_t)_i;
+    struct bench b;
+    bench_start(&b, 1, 1, "1V2V3V", 0);
+    lead(&b);
+    ck_assert_int_eq(submit(&b, 2), DKV_OK);
+    core_stored(b.core, b.now, b.log.last);
+    answer(&b, ahead, 0, b.log.last);
+    answer(&b, 5 - ahead, 0, b.log.last - 1);
+    ck_assert_int_eq(core_transfer(b.core, b.now, 0), DKV_OK);
+    ck_assert_int_eq(last_to(&b, ahead)->kind, MESSAGE_TIMEOUT_NOW);
+    bench_end(&b);
+}
+END_TEST
+
 /* The heir was started again, and TIMEOUT_NOW is the first that it hears of its leader. */
 static bool restarted_heir_does_not_stand(uint32_t guards_off)
 {
@@ -652,8 +680,10 @@ Suite *core_suite(void)
     Suite *s = suite_create("core");
     TCase *t = tcase_create("core");
     tcase_add_test_raise_signal(t, a_leader_that_contradicts_what_is_committed_stops_the_replica, SIGABRT);
+    tcase_add_test_raise_signal(t, a_heartbeat_against_what_was_committed_before_a_restart_stops_it, SIGABRT);
     tcase_add_test(t, a_candidate_that_has_lost_asks_for_pre_votes_again);
     tcase_add_test(t, the_heir_is_told_to_stand_when_it_has_the_whole_log);
+    tcase_add_loop_test(t, the_heir_that_nobody_named_is_the_voter_with_most_of_the_log, 0, 2);
     tcase_add_test(t, an_heir_that_knows_no_leader_stands);
     tcase_add_test(t, what_no_correct_replica_sends_is_dropped_and_counted);
     tcase_add_test(t, a_second_leader_of_the_same_term_is_not_believed);

@@ -322,6 +322,33 @@ START_TEST(votes_that_nobody_denies_have_the_whole_timeout)
 }
 END_TEST
 
+/* It is granted a pre-vote, and then no vote: for how many timeouts, at least, does it wait? */
+static void stand_in_vain(struct bench *b, uint64_t timeouts)
+{
+    hear(b, 3, term_now(b) + 1, pre_vote_granted);
+    ck_assert(!last_to(b, 3)->vote.pre_vote);
+    hear(b, 3, 1, pre_vote_granted); /* what else it hears adds nothing */
+    ck_assert_uint_ge(core_deadline(b->core), b->now + timeouts * ELECTION_MS);
+    ck_assert_uint_le(core_deadline(b->core), b->now + 2 * timeouts * ELECTION_MS);
+    tick_at_deadline(b);
+}
+
+START_TEST(votes_that_came_too_late_get_twice_the_time_up_to_a_bound_and_until_somebody_leads)
+{
+    static const uint64_t timeouts[] = {1, 2, 4, 8, 8, 8};
+    struct bench b;
+    follow(&b, "1V2V3V", 0);
+    tick_at_deadline(&b);
+    for (size_t i = 0; i < sizeof timeouts / sizeof timeouts[0]; i++) {
+        stand_in_vain(&b, timeouts[i]);
+    }
+    hear(&b, 3, term_now(&b), append(1, 1, 1, NULL, 0));
+    tick_at_deadline(&b);
+    stand_in_vain(&b, 1);
+    bench_end(&b);
+}
+END_TEST
+
 START_TEST(who_lost_to_another_candidate_stands_again_soon)
 {
     struct bench b;
@@ -548,6 +575,7 @@ Suite *core_early_suite(void)
     tcase_add_test(t, who_begins_and_hears_of_a_leader_follows_it);
     tcase_add_test(t, who_stands_in_vain_when_its_timer_ran_out_stands_again_soon);
     tcase_add_test(t, votes_that_nobody_denies_have_the_whole_timeout);
+    tcase_add_test(t, votes_that_came_too_late_get_twice_the_time_up_to_a_bound_and_until_somebody_leads);
     tcase_add_test(t, who_lost_to_another_candidate_stands_again_soon);
     tcase_add_test(t, who_has_voted_gives_the_other_disks_their_time_and_helps_no_rival);
     tcase_add_test(t, a_disk_that_stalled_once_costs_two_timeouts_at_most);

@@ -384,6 +384,19 @@ START_TEST(a_snapshot_that_no_leader_offers_is_dropped)
 }
 END_TEST
 
+START_TEST(a_leader_drops_a_snapshot_of_its_own_term)
+{
+    struct bench b;
+    bench_start(&b, 1, 1, "1V2V3V", 0);
+    lead(&b);
+    receive(&b, 2, term_now(&b), offer(50, 2, 1, "1V2V3V"));
+    ck_assert_int_eq(status_of(&b).state, CORE_LEADER);
+    ck_assert_uint_eq(status_of(&b).dropped, 1);
+    ck_assert_uint_eq(b.installs, 0);
+    bench_end(&b);
+}
+END_TEST
+
 /* ---- snapshots sent ----------------------------------------------------------------------------------- */
 
 START_TEST(a_peer_that_needs_what_is_forgotten_is_offered_the_latest_snapshot)
@@ -709,6 +722,7 @@ Suite *core_snapshot_suite(void)
     tcase_add_test(t, a_snapshot_of_what_is_there_already_is_answered_and_not_installed);
     tcase_add_test(t, a_snapshot_of_an_old_term_is_rejected_with_the_current_one);
     tcase_add_test(t, a_snapshot_that_no_leader_offers_is_dropped);
+    tcase_add_test(t, a_leader_drops_a_snapshot_of_its_own_term);
     tcase_add_test(t, a_peer_that_needs_what_is_forgotten_is_offered_the_latest_snapshot);
     tcase_add_test(t, after_a_restart_the_configuration_is_the_latest_of_log_and_snapshot);
     tcase_add_test(t, a_sole_voter_by_its_snapshot_starts_in_a_new_term);

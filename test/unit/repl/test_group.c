@@ -181,6 +181,20 @@ START_TEST(bytes_in_flight_are_bounded_and_appends_are_split)
 }
 END_TEST
 
+START_TEST(many_entries_that_each_fit_an_append_are_split_too)
+{
+    static char text[APPEND_BYTES_MAX / 16];
+    memset(text, 'v', sizeof(text) - 1);
+    struct cluster *c = cluster_new(2);
+    uint64_t leader = cluster_elect(c);
+    ck_assert_int_eq(cluster_propose(c, leader, text, 18), DKV_OK);
+    cluster_run(c, 10);
+    ck_assert_uint_eq(status_of(c, leader).commit, status_of(c, leader).last);
+    ck_assert_uint_le(c->nodes[leader].longest_send, APPEND_BYTES_MAX + 100);
+    cluster_free(c);
+}
+END_TEST
+
 START_TEST(a_new_leader_overrules_what_the_old_one_had_not_committed)
 {
     struct cluster *c = cluster_new(3);
@@ -196,9 +210,67 @@ START_TEST(a_new_leader_overrules_what_the_old_one_had_not_committed)
     cluster_run(c, 1000);
     ck_assert_uint_eq(status_of(c, old).applied, status_of(c, leader).last);
     ck_assert_uint_eq(c->nodes[old].entries_n, c->nodes[leader].entries_n);
+    ck_assert_uint_eq(group_tail_bytes(c->nodes[old].group), 0); /* or it would admit less for ever */
     for (size_t i = 0; i < c->nodes[old].entries_n; i++) {
         ck_assert(slice_eq(c->nodes[old].entries[i].data, c->nodes[leader].entries[i].data));
     }
+    cluster_free(c);
+}
+END_TEST
+
+/* Replica 2 hears so many entries of that leader's term, which follow entry prev. */
+static void hear_entries(struct cluster *c, uint64_t from, uint64_t term, uint64_t prev, uint32_t n)
+{
+    struct entry e = {.term = term, .type = ENTRY_COMMAND, .data = slice_str("x")};
+    struct entry entries[] = {e, e};
+    struct group *g = c->nodes[2].group;
+    struct message m = {
+        .kind = MESSAGE_APPEND,
+        .group = CLUSTER_GROUP,
+        .from = from,
+        .to = 2,
+        .term = term,
+        .append = {.prev_index = prev, .prev_term = group_term_at(g, prev), .entries = entries, .n = n}};
+    group_receive(g, c->now, &m);
+    cluster_drain(c, 2);
+}
+
+/* Two batches are on their way to the disk; the cut goes through the first. */
+START_TEST(entries_are_not_stored_because_those_they_replaced_are)
+{
+    struct cluster *c = cluster_new(3);
+    struct cluster_node *node = &c->nodes[2];
+    node->slow = true;
+    hear_entries(c, 1, 2, 1, 2);
+    hear_entries(c, 1, 2, 3, 2);
+    uint64_t replaced = node->batch;
+    hear_entries(c, 3, 3, 2, 2);
+    hear_entries(c, 3, 3, 4, 2);
+    group_durable(node->group, c->now, replaced);
+    ck_assert_uint_eq(status_of(c, 2).stored, 2);
+    group_durable(node->group, c->now, node->batch);
+    ck_assert_uint_eq(status_of(c, 2).stored, 6);
+    cluster_free(c);
+}
+END_TEST
+
+/* Its term is durable by then, so nothing else holds the answer back. */
+START_TEST(a_new_replica_acknowledges_entry_1_when_it_is_durable)
+{
+    struct cluster *c = cluster_new(2);
+    uint64_t leader = cluster_elect(c);
+    uint64_t joiner = cluster_join(c);
+    uint64_t match = 0;
+    c->nodes[joiner].crowded = true;
+    ck_assert_int_eq(cluster_change(c, leader, joiner, MEMBER_STANDBY), DKV_OK);
+    cluster_run(c, 500);
+    ck_assert_uint_eq(c->nodes[joiner].term, status_of(c, leader).term);
+    c->nodes[joiner].crowded = false;
+    c->nodes[joiner].slow = true;
+    cluster_run(c, 500);
+    ck_assert_uint_gt(status_of(c, joiner).last, 0);
+    ck_assert(group_match(c->nodes[leader].group, joiner, &match));
+    ck_assert_uint_eq(match, 0);
     cluster_free(c);
 }
 END_TEST
@@ -423,7 +495,10 @@ Suite *group_suite(void)
     tcase_add_test(t, a_vote_is_told_when_its_batch_is_durable_and_not_before);
     tcase_add_test(t, a_follower_is_not_proposed_to_and_a_full_leader_refuses);
     tcase_add_test(t, bytes_in_flight_are_bounded_and_appends_are_split);
+    tcase_add_test(t, many_entries_that_each_fit_an_append_are_split_too);
     tcase_add_test(t, a_new_leader_overrules_what_the_old_one_had_not_committed);
+    tcase_add_test(t, entries_are_not_stored_because_those_they_replaced_are);
+    tcase_add_test(t, a_new_replica_acknowledges_entry_1_when_it_is_durable);
     tcase_add_test(t, a_restarted_replica_applies_up_to_the_saved_commit_index);
     tcase_add_test(t, a_lone_restarted_replica_leads_in_a_higher_term);
     tcase_add_test(t, leadership_is_handed_over);

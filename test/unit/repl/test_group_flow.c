@@ -93,6 +93,26 @@ START_TEST(a_held_peer_gets_heartbeats_and_its_entries_when_it_is_released)
 }
 END_TEST
 
+START_TEST(the_slowest_is_one_that_answers_and_can_go_on_from_the_log)
+{
+    uint64_t leader;
+    uint64_t slow;
+    struct cluster *c = flow_cluster(&leader, &slow);
+    struct group *g = c->nodes[leader].group;
+    group_hold(g, slow);
+    flow_work(c, leader, 10, 100);
+    ck_assert_uint_eq(group_slowest(g), flow_status(c, slow).last);
+    if (_i == 0) {
+        c->nodes[slow].cut = true;
+        cluster_run(c, 1000);
+    } else {
+        ck_assert(cluster_snapshot(c, leader, 0));
+    }
+    ck_assert_uint_eq(group_slowest(g), flow_status(c, leader).last);
+    cluster_free(c);
+}
+END_TEST
+
 START_TEST(a_late_peer_that_is_held_hears_heartbeats_at_rest)
 {
     static const uint64_t late_ms[] = {0, 150, 250, 450, 1500};
@@ -404,6 +424,7 @@ Suite *group_flow_suite(void)
     tcase_add_loop_test(t, a_late_peer_is_sent_every_entry_once, 0, 4);
     tcase_add_test(t, a_peer_that_reads_nothing_is_sent_nothing_twice);
     tcase_add_test(t, a_held_peer_gets_heartbeats_and_its_entries_when_it_is_released);
+    tcase_add_loop_test(t, the_slowest_is_one_that_answers_and_can_go_on_from_the_log, 0, 2);
     tcase_add_loop_test(t, a_late_peer_that_is_held_hears_heartbeats_at_rest, 0, 5);
     tcase_add_test(t, what_was_held_back_and_is_forgotten_meanwhile_comes_as_a_snapshot);
     tcase_add_test(t, a_silent_peer_whose_next_entry_is_just_forgotten_is_offered_a_snapshot);

@@ -103,6 +103,61 @@ START_TEST(what_was_stripped_reaches_a_member_as_a_snapshot)
 }
 END_TEST
 
+/* The member could not go on from there. */
+START_TEST(a_snapshot_behind_which_entries_were_stripped_is_not_offered_but_a_newer_one)
+{
+    struct cluster *c = cluster_new(3);
+    uint64_t leader = leave_behind(c, 0);
+    uint64_t away = follower_of(leader);
+    uint64_t heir = 6 - leader - away;
+    ck_assert(cluster_snapshot(c, heir, 0));
+    ck_assert_int_eq(cluster_propose(c, leader, "after", 50), DKV_OK);
+    cluster_run(c, 200);
+    group_strip(c->nodes[heir].group, 10);
+    cluster_crash(c, leader);
+    c->nodes[away].cut = false;
+    cluster_run(c, 5000);
+    ck_assert_uint_eq(c->nodes[away].offers, 0);
+    ck_assert(group_lacks(c->nodes[heir].group));
+    ck_assert(cluster_snapshot(c, heir, 0));
+    ck_assert_uint_eq(cluster_elect(c), heir);
+    cluster_run(c, 500);
+    ck_assert(!group_lacks(c->nodes[heir].group));
+    check_alike(c, away, heir);
+    cluster_free(c);
+}
+END_TEST
+
+static void check_offers_file(const struct group *g, struct slice file)
+{
+    struct buf b = {0};
+    struct message m;
+    ck_assert(group_describe_snapshot(g, 2, &b));
+    ck_assert_int_eq(message_decode(buf_slice(&b), &m, NULL, 0), DKV_OK);
+    ck_assert(slice_eq(m.snapshot.file, file));
+    buf_fini(&b);
+}
+
+START_TEST(the_file_that_is_offered_is_the_one_installed_or_written_once_more)
+{
+    struct cluster *c = cluster_new(3);
+    uint64_t leader = leave_behind(c, 0);
+    struct cluster_node *away = &c->nodes[follower_of(leader)];
+    away->cut = false;
+    cluster_run(c, 3000);
+    check_offers_file(away->group, c->nodes[leader].snapshot.file);
+    struct group_snapshot s = away->snapshot;
+    s.file = slice_str("once more");
+    group_snapshot_taken(away->group, c->now, &s, 0);
+    check_offers_file(away->group, s.file);
+    s.index--;
+    s.file = slice_str("overtaken");
+    group_snapshot_taken(away->group, c->now, &s, 0);
+    check_offers_file(away->group, slice_str("once more"));
+    cluster_free(c);
+}
+END_TEST
+
 /* An append to it names the term of the last entry that it has. */
 START_TEST(a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot)
 {
@@ -317,6 +372,7 @@ START_TEST(a_deposed_leader_says_nothing_of_its_old_log)
         }
     }
     ck_assert_uint_eq(status_of(c, leader).stored, before.last + 2);
+    ck_assert_uint_eq(group_tail_bytes(g), 0);
     cluster_free(c);
 }
 END_TEST
@@ -540,6 +596,8 @@ Suite *group_snapshot_suite(void)
     tcase_set_timeout(t, 30);
     tcase_add_test(t, a_member_left_behind_by_the_log_catches_up_with_a_snapshot);
     tcase_add_test(t, what_was_stripped_reaches_a_member_as_a_snapshot);
+    tcase_add_test(t, a_snapshot_behind_which_entries_were_stripped_is_not_offered_but_a_newer_one);
+    tcase_add_test(t, the_file_that_is_offered_is_the_one_installed_or_written_once_more);
     tcase_add_test(t, a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot);
     tcase_add_test(t, entry_1_is_not_stripped_while_no_other_is_applied);
     tcase_add_test(t, a_replica_starts_again_from_its_snapshot);

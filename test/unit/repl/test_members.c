@@ -78,6 +78,22 @@ START_TEST(what_is_no_configuration_is_refused)
 }
 END_TEST
 
+START_TEST(more_members_than_there_is_room_for_are_written_nowhere)
+{
+    struct members out[2] = {0};
+    struct buf b = {0};
+    buf_put_u8(&b, 1);
+    buf_put_u8(&b, 2 * REPLICAS_MAX);
+    for (uint64_t id = 1; id <= 2 * REPLICAS_MAX; id++) {
+        buf_put_u64(&b, id);
+        buf_put_u8(&b, MEMBER_VOTER);
+    }
+    ck_assert_int_eq(members_decode(buf_slice(&b), &out[0]), DKV_MALFORMED);
+    ck_assert_uint_eq(out[1].at[0].id, 0);
+    buf_fini(&b);
+}
+END_TEST
+
 Suite *members_suite(void)
 {
     Suite *s = suite_create("members");
@@ -85,6 +101,7 @@ Suite *members_suite(void)
     tcase_add_test(t, a_configuration_survives_its_encoding);
     tcase_add_test(t, the_epoch_is_in_the_newer_form_only);
     tcase_add_test(t, what_is_no_configuration_is_refused);
+    tcase_add_test(t, more_members_than_there_is_room_for_are_written_nowhere);
     suite_add_tcase(s, t);
     return s;
 }
