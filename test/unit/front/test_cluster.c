@@ -1,5 +1,6 @@
 /* test_cluster.c - simulated clusters whose leaders move, whose nodes begin anew, whose programs differ. */
 #include "front/once.h"
+#include "proto/native.h"
 #include "proto/pack.h"
 #include "shard/node_internal.h"
 #include "unit/front/ask.h"
@@ -288,6 +289,36 @@ START_TEST(a_node_whose_disk_was_lost_comes_back_with_all_data)
         world_start(w, gone);
         pass_ms(w, 2000);
     }
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_replica_that_is_being_filled_is_not_read)
+{
+    struct world *w = running(3, 1);
+    struct request r = replace("n3");
+    struct asked a;
+    struct members m;
+    uint64_t index = 0;
+    uint32_t shard = 0;
+    world_kill(w, 3, true);
+    world_wipe(w, 3);
+    pass_ms(w, 500);
+    ask(w, 1, &r, &a);
+    ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+    world_start(w, 3);
+    struct node *n = w->hosts[3].node;
+    for (uint64_t end = w->now_ms + 5000; !node_is_voting(n);) {
+        ck_assert(world_step(w, end));
+    }
+    ck_assert(node_is_filling(n, &shard));
+    ck_assert_ptr_null(node_reader(n, 1));
+    wait_for_members(w);
+    pass_ms(w, WORLD_ELECTION_MS);
+    ck_assert(!node_is_filling(n, &shard));
+    ck_assert_ptr_nonnull(node_reader(n, 1));
+    ck_assert(group_members(replica_group(node_replica(n, 1)), &m, &index));
+    ck_assert_uint_eq(m.epoch, 2); /* so that a leader with the older map does not undo it */
     world_free(w);
 }
 END_TEST
@@ -602,6 +633,83 @@ START_TEST(garbage_is_no_map_of_a_newer_program)
 }
 END_TEST
 
+/* ---- frames ------------------------------------------------------------------------------------------- */
+
+START_TEST(a_frame_that_makes_no_sense_is_counted_or_ignored)
+{
+    static const uint8_t zeros[512];
+    static const struct {
+        enum frame_kind kind;
+        uint64_t id;
+        size_t bytes;
+        uint64_t counted;
+    } cases[] = {
+        {FRAME_RAFT, 0, 3, 1},           {FRAME_READ_ROUND, 0, 37, 1}, {FRAME_READ_ANSWER, 0, 30, 1},
+        {FRAME_HTTP, 0, 3, 1},           {FRAME_HTTP, 0, 512, 1},      {FRAME_REPLY, 0, 3, 0},
+        {FRAME_REPLY, UINT32_MAX, 3, 0},
+    };
+    struct world *w = running(3, 1);
+    struct node *n = w->hosts[1].node;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        uint64_t before = peers_stats(n->peers)->bad_frames;
+        struct frame f = {.kind = cases[i].kind, .id = cases[i].id, .body = slice_of(zeros, cases[i].bytes)};
+        node_on_frame(n, 2, &f);
+        ck_assert_uint_eq(peers_stats(n->peers)->bad_frames - before, cases[i].counted);
+    }
+    uint8_t ones[36]; /* a question about a group that there is not, and an answer */
+    memset(ones, 1, sizeof ones);
+    node_on_frame(n, 2, &(struct frame){.kind = FRAME_READ_ROUND, .body = slice_of(ones, 36)});
+    node_on_frame(n, 2, &(struct frame){.kind = FRAME_READ_ANSWER, .body = slice_of(ones, 29)});
+    ck_assert_str_eq(node_http(n, 2), "");
+    put_keys(w, 1, "v");
+    world_free(w);
+}
+END_TEST
+
+struct passed {
+    struct forward forward;
+    dkv_err err; /* DKV_MORE: it waits */
+};
+
+static void on_passed(struct forward *f, const struct reply *reply)
+{
+    CONTAINER(f, struct passed, forward)->err = reply->err;
+}
+
+static void pass_on(struct forwards *fs, uint32_t node, struct request q, struct passed *out)
+{
+    *out = (struct passed){.forward = {.node = node, .request = q, .deadline_ms = 1000, .cb = on_passed},
+                           .err = DKV_MORE};
+    ck_assert_int_eq(forward_send(fs, &out->forward, 0), DKV_OK);
+}
+
+/* With a boot of 0 the first id is 0; the same place is used again under the id 1 << 32. */
+START_TEST(a_reply_counts_only_from_the_node_that_was_asked_and_for_the_request_it_names)
+{
+    struct world *w = running(3, 1);
+    struct forwards *fs = forwards_new(node_peers(w->hosts[1].node), 0);
+    uint64_t again = UINT64_C(1) << 32;
+    struct buf ok = {0};
+    struct passed p;
+    native_put_answer(&ok, &(struct reply){.err = DKV_OK});
+    pass_on(fs, 2, put("k", "late"), &p);
+    forwards_sweep(fs, 1000);
+    ck_assert_int_eq(p.err, DKV_UNKNOWN);
+    ck_assert(!forwards_is_waiting(fs));
+    forwards_reply(fs, 2, again, buf_slice(&ok)); /* nobody waits */
+    pass_on(fs, 2, put("k", "next"), &p);
+    forwards_reply(fs, 2, 0, buf_slice(&ok));
+    forwards_reply(fs, 3, again, buf_slice(&ok));
+    forwards_lost(fs, 3);
+    ck_assert_int_eq(p.err, DKV_MORE);
+    forwards_reply(fs, 2, again, slice_str("x"));
+    ck_assert_int_eq(p.err, DKV_UNKNOWN);
+    forwards_free(fs);
+    buf_fini(&ok);
+    world_free(w);
+}
+END_TEST
+
 Suite *cluster_suite(void)
 {
     Suite *s = suite_create("cluster");
@@ -631,6 +739,9 @@ Suite *cluster_suite(void)
     tcase_add_test(t, a_program_too_old_for_the_clusters_map_ends_itself);
     tcase_add_test(t, the_guess_of_a_newer_program_ends_nobody_who_asks_for_a_map);
     tcase_add_test(t, garbage_is_no_map_of_a_newer_program);
+    tcase_add_test(t, a_frame_that_makes_no_sense_is_counted_or_ignored);
+    tcase_add_test(t, a_reply_counts_only_from_the_node_that_was_asked_and_for_the_request_it_names);
+    tcase_add_test(t, a_replica_that_is_being_filled_is_not_read);
     suite_add_tcase(s, t);
     return s;
 }

@@ -1,5 +1,6 @@
 /* test_lives.c - a node that was started again is not taken for its former self, nor is what others say to
  * that. */
+#include "shard/node_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
@@ -53,11 +54,168 @@ START_TEST(an_answer_to_a_former_life_is_not_taken_for_one_to_this)
 }
 END_TEST
 
+START_TEST(a_lost_disk_is_refused_also_by_nodes_that_were_started_again)
+{
+    struct world *w = running(3, 1);
+    for (uint32_t node = 1; node <= 3; node++) {
+        world_kill(w, node, true);
+    }
+    world_wipe(w, 3);
+    for (uint32_t node = 1; node <= 3; node++) {
+        world_start(w, node);
+    }
+    for (uint64_t end = w->now_ms + 5000; w->hosts[3].up;) {
+        ck_assert(!node_is_voting(w->hosts[3].node));
+        ck_assert(world_step(w, end));
+    }
+    ck_assert_uint_eq(w->hosts[3].ended, FATAL_LOCKED);
+    world_free(w);
+}
+END_TEST
+
+/* n1 has a slow disk, and meets n2 while it writes down that n3 is there. The seed says what a power cut
+ * leaves of a write under way. */
+static struct world *founding_slowly(int seed)
+{
+    struct world *w = world_new((uint64_t)seed, 3, 3, 1);
+    world_start(w, 1);
+    pass_ms(w, 100);
+    w->hosts[1].write_ms = 100;
+    world_start(w, 3);
+    pass_ms(w, 50);
+    world_start(w, 2);
+    return w;
+}
+
+START_TEST(a_node_that_has_begun_to_vote_knows_so_after_a_power_cut)
+{
+    struct world *w = founding_slowly(_i);
+    for (uint64_t end = w->now_ms + 5000; !node_is_voting(w->hosts[1].node);) {
+        ck_assert(world_step(w, end));
+    }
+    for (uint32_t node = 1; node <= 3; node++) {
+        world_kill(w, node, true);
+    }
+    world_start(w, 1);
+    pass_ms(w, 1000);
+    ck_assert(node_is_voting(w->hosts[1].node));
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_directory_that_was_heard_is_known_after_a_power_cut)
+{
+    struct world *w = founding_slowly(_i);
+    struct node *n = w->hosts[1].node;
+    for (uint64_t end = w->now_ms + 5000; !join_hears(&n->join, peers_identity(n->peers, 2));) {
+        ck_assert(world_step(w, end));
+    }
+    struct peer_identity heard = *peers_identity(n->peers, 2);
+    world_kill(w, 1, true);
+    world_start(w, 1);
+    ck_assert(join_hears(&w->hosts[1].node->join, &heard));
+    world_free(w);
+}
+END_TEST
+
+/* It was cut off when it was given up. Nobody else is there to refuse it at the next start. */
+START_TEST(a_node_that_learns_it_was_given_up_ends_and_does_not_start_again)
+{
+    struct world *w = running(3, 1);
+    struct map *next = map_replace_node(world_map(w), 3);
+    struct buf encoded = {0};
+    map_encode(next, &encoded);
+    world_kill(w, 1, false);
+    world_kill(w, 2, false);
+    node_on_map(w->hosts[3].node, 1, buf_slice(&encoded));
+    pass_ms(w, 500);
+    ck_assert_uint_eq(w->hosts[3].ended, FATAL_LOCKED);
+    ck_assert_ptr_nonnull(strstr(w->hosts[3].why, "given up"));
+    world_start(w, 3);
+    ck_assert_int_eq(w->hosts[3].open_err, DKV_LOCKED);
+    ck_assert_ptr_nonnull(strstr(w->hosts[3].why, "given up"));
+    buf_fini(&encoded);
+    map_free(next);
+    world_free(w);
+}
+END_TEST
+
+static void hear(struct world *w, uint32_t node, uint32_t from, const struct message *m)
+{
+    struct buf body = {0};
+    message_encode(m, &body);
+    node_on_frame(w->hosts[node].node, from, &(struct frame){.kind = FRAME_RAFT, .body = buf_slice(&body)});
+    buf_fini(&body);
+}
+
+/* A heartbeat between the replicas of these nodes, of a term that nobody has seen. */
+static struct message heartbeat(struct world *w, uint32_t from, uint32_t to)
+{
+    return (struct message){.kind = MESSAGE_APPEND,
+                            .group = SHARD,
+                            .from = map_replica_on(map_shard(w->map, SHARD), from)->id,
+                            .to = map_replica_on(map_shard(w->map, SHARD), to)->id,
+                            .term = 100};
+}
+
+START_TEST(raft_is_heard_only_from_the_senders_node_and_by_the_replica_it_is_for)
+{
+    struct world *w = running(3, 1);
+    const struct replica *r = world_replica(w, 1, SHARD);
+    struct message good = heartbeat(w, 2, 1);
+    struct message wrong[] = {heartbeat(w, 3, 1), heartbeat(w, 2, 3), good, good};
+    wrong[2].from = 1000;
+    wrong[3].group = 1000;
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        hear(w, 1, 2, &wrong[i]);
+        ck_assert_uint_lt(replica_status(r)->term, good.term);
+    }
+    hear(w, 1, 2, &good);
+    ck_assert_uint_eq(replica_status(r)->term, good.term);
+    world_free(w);
+}
+END_TEST
+
+/* As an older copy of its directory would. */
+START_TEST(a_node_that_denies_what_it_acknowledged_is_heard_no_more)
+{
+    struct world *w = running(3, 1);
+    const struct group_status *status = replica_status(world_replica(w, 1, SHARD));
+    struct message beat = heartbeat(w, 2, 1);
+    struct message denial = {.kind = MESSAGE_APPEND_RESULT,
+                             .group = SHARD,
+                             .from = beat.from,
+                             .to = beat.to,
+                             .term = status->term};
+    ck_assert_uint_eq(world_leader(w, SHARD), 1);
+    denial.append_result.rejected = status->last;
+    world_sleep(w, 2, 3000);
+    for (unsigned i = 0; i < 40; i++) {
+        hear(w, 1, 2, &denial);
+        pass_ms(w, WORLD_HEARTBEAT_MS);
+    }
+    hear(w, 1, 2, &beat);
+    ck_assert_uint_lt(status->term, beat.term);
+    world_kill(w, 1, true); /* nor after a restart */
+    world_start(w, 1);
+    pass_ms(w, 3000);
+    ck_assert_uint_eq(w->hosts[2].ended, FATAL_LOCKED);
+    ck_assert_ptr_nonnull(strstr(w->hosts[2].why, "older copy"));
+    world_free(w);
+}
+END_TEST
+
 Suite *lives_suite(void)
 {
     Suite *s = suite_create("lives");
     TCase *t = tcase_create("answers");
     tcase_add_test(t, an_answer_to_a_former_life_is_not_taken_for_one_to_this);
+    tcase_add_test(t, a_lost_disk_is_refused_also_by_nodes_that_were_started_again);
+    tcase_add_loop_test(t, a_node_that_has_begun_to_vote_knows_so_after_a_power_cut, 1, 9);
+    tcase_add_loop_test(t, a_directory_that_was_heard_is_known_after_a_power_cut, 1, 9);
+    tcase_add_test(t, a_node_that_learns_it_was_given_up_ends_and_does_not_start_again);
+    tcase_add_test(t, raft_is_heard_only_from_the_senders_node_and_by_the_replica_it_is_for);
+    tcase_add_test(t, a_node_that_denies_what_it_acknowledged_is_heard_no_more);
     suite_add_tcase(s, t);
     return s;
 }

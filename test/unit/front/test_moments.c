@@ -1,4 +1,5 @@
-/* test_moments.c - requests that begin at every millisecond of a change of leader, at every node. */
+/* test_moments.c - requests that begin at every millisecond of a change of leader, at every node; and writes
+ * at a replica that must not, or cannot, see them through. */
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
@@ -269,6 +270,164 @@ START_TEST(what_a_frozen_leader_was_asked_is_asked_of_the_next)
 }
 END_TEST
 
+/* ---- writes at one replica ---------------------------------------------------------------------------- */
+
+struct writing {
+    struct replica_write write;
+    dkv_err err; /* DKV_MORE: it waits */
+};
+
+static void on_written(struct replica_write *op, dkv_err err)
+{
+    CONTAINER(op, struct writing, write)->err = err;
+}
+
+static void write_at(struct replica *r, struct writing *out)
+{
+    struct replica_write write = {
+        .command = {.op = COMMAND_PUT, .key = slice_str("k"), .value = slice_str("v")},
+        .queue_deadline_ms = UINT64_MAX,
+        .deadline_ms = UINT64_MAX,
+        .cb = on_written,
+    };
+    *out = (struct writing){.write = write, .err = DKV_MORE};
+    replica_write(r, &out->write);
+}
+
+/* n1 leads, is cut off, and proposes these in vain; then another leads. */
+static struct world *proposed_in_vain(struct writing *writes, size_t n)
+{
+    struct world *w = running(3, 1);
+    ck_assert_uint_eq(world_leader(w, SHARD), 1);
+    for (uint32_t other = 2; other <= 3; other++) {
+        net_sim_cut(w->net, 1, other, true);
+        net_sim_cut(w->net, other, 1, true);
+    }
+    for (size_t i = 0; i < n; i++) {
+        write_at(world_replica(w, 1, SHARD), &writes[i]);
+    }
+    pass_ms(w, 1000);
+    ck_assert_uint_gt(world_leader(w, SHARD), 1);
+    return w;
+}
+
+static void reconnect(struct world *w)
+{
+    net_sim_reset(w->net, 1, 2);
+    net_sim_reset(w->net, 1, 3);
+    net_sim_heal(w->net);
+    pass_ms(w, 1000);
+}
+
+START_TEST(a_leader_that_is_back_answers_new_writes_below_those_of_its_former_term)
+{
+    struct writing former[8];
+    struct writing next;
+    struct world *w = proposed_in_vain(former, 8);
+    reconnect(w);
+    uint32_t leader = world_leader(w, SHARD);
+    ck_assert(leader == 1 || node_transfer(w->hosts[leader].node, SHARD, 1) == DKV_OK);
+    pass_ms(w, 100);
+    ck_assert_int_eq(former[6].err, DKV_MORE); /* or nothing is shown */
+    for (size_t i = 0; i < 8; i++) {
+        write_at(world_replica(w, 1, SHARD), &next);
+        pass_ms(w, 100);
+        ck_assert_int_eq(next.err, DKV_OK);
+        ck_assert_int_eq(former[i].err, DKV_UNAVAILABLE);
+    }
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_write_whose_index_comes_in_a_snapshot_has_an_unknown_outcome)
+{
+    struct writing former;
+    struct world *w = proposed_in_vain(&former, 1);
+    put_noise(w, 2, 2 * w->trailing_entries, 8);
+    node_snapshot_now(w->hosts[2].node, SHARD);
+    node_snapshot_now(w->hosts[3].node, SHARD);
+    pass_ms(w, 500);
+    reconnect(w);
+    ck_assert_int_eq(former.err, DKV_UNKNOWN);
+    world_free(w);
+}
+END_TEST
+
+/* The answer to an earlier copy may be forgotten, or would be before this one's time is over. */
+START_TEST(a_write_outside_its_time_gets_no_entry)
+{
+    struct world *w = running(3, 1);
+    struct replica *r = world_replica(w, world_leader(w, SHARD), SHARD);
+    uint64_t now = replica_log_now(r, w->now_ms);
+    const uint64_t not_after[] = {0, now - 1, now + ANSWER_KEPT_MS + 1, now, now + ANSWER_KEPT_MS};
+    struct writing writes[5];
+    for (size_t i = 0; i < 5; i++) {
+        write_at(r, &writes[i]);
+        writes[i].write.command.id = (struct write_id){
+            .client = {1}, .sequence = i + 1, .lowest_unanswered = 1, .not_after = not_after[i]};
+    }
+    replica_turn(r, w->now_ms);
+    pass_ms(w, 100);
+    for (size_t i = 0; i < 5; i++) {
+        ck_assert_int_eq(writes[i].err, i < 3 ? DKV_TOO_LATE : DKV_OK);
+    }
+    world_free(w);
+}
+END_TEST
+
+/* Every replica would stop at its entry, and again at each start. */
+START_TEST(a_command_that_is_not_sound_gets_no_entry)
+{
+    struct world *w = running(3, 1);
+    struct writing bad;
+    write_at(world_replica(w, world_leader(w, SHARD), SHARD), &bad);
+    bad.write.command.op = COMMAND_EXPIRE; /* which has no key */
+    pass_ms(w, 100);
+    ck_assert_int_eq(bad.err, DKV_BAD_REQUEST);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_leader_in_doubt_proposes_no_write)
+{
+    struct world *w = running(3, 1);
+    struct replica *r = world_replica(w, world_leader(w, SHARD), SHARD);
+    struct writing queued;
+    write_at(r, &queued);
+    replica_set_doubt(r, true);
+    ck_assert_int_eq(queued.err, DKV_NOT_LEADER);
+    write_at(r, &queued);
+    replica_turn(r, w->now_ms);
+    ck_assert_int_eq(queued.err, DKV_NOT_LEADER);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(entries_that_were_carried_are_the_same_after_a_restart)
+{
+    struct writing writes[3];
+    struct world *w = proposed_in_vain(writes, 3);
+    struct replica *r = world_replica(w, 1, SHARD);
+    struct buf was = {0};
+    node_snapshot_now(w->hosts[1].node, SHARD);
+    pass_ms(w, 500);
+    uint64_t last = replica_status(r)->last;
+    ck_assert_uint_eq(replica_status(r)->snapshot, last - 3);
+    buf_put(&was, group_entry(replica_group(r), last)->data);
+    replica_carry(r);
+    pass_ms(w, 500);
+    world_kill(w, 1, true);
+    world_start(w, 1);
+    pass_ms(w, 100);
+    ck_assert_msg(w->hosts[1].up, "%s", w->hosts[1].why);
+    r = world_replica(w, 1, SHARD);
+    ck_assert_uint_eq(replica_status(r)->last, last);
+    ck_assert(slice_eq(group_entry(replica_group(r), last)->data, buf_slice(&was)));
+    buf_fini(&was);
+    world_free(w);
+}
+END_TEST
+
 Suite *moments_suite(void)
 {
     Suite *s = suite_create("moments");
@@ -281,6 +440,12 @@ Suite *moments_suite(void)
     tcase_add_test(t, a_new_leader_of_the_map_cuts_no_request_short);
     tcase_add_test(t, a_replacement_that_went_to_a_frozen_leader_ends_with_the_election);
     tcase_add_loop_test(t, what_a_frozen_leader_was_asked_is_asked_of_the_next, 0, OLD_LEADER);
+    tcase_add_test(t, a_leader_that_is_back_answers_new_writes_below_those_of_its_former_term);
+    tcase_add_test(t, a_write_whose_index_comes_in_a_snapshot_has_an_unknown_outcome);
+    tcase_add_test(t, a_write_outside_its_time_gets_no_entry);
+    tcase_add_test(t, a_command_that_is_not_sound_gets_no_entry);
+    tcase_add_test(t, a_leader_in_doubt_proposes_no_write);
+    tcase_add_test(t, entries_that_were_carried_are_the_same_after_a_restart);
     suite_add_tcase(s, t);
     return s;
 }

@@ -98,6 +98,53 @@ START_TEST(a_new_directory_votes_only_when_nobody_can_have_known_a_former_self)
 }
 END_TEST
 
+START_TEST(one_who_knows_another_directory_outweighs_a_majority)
+{
+    struct map *map = three_nodes();
+    struct join j;
+    struct peer_identity fresh = node(map, 2, 7, false);
+    join_init(&j, map, 1);
+    join_answered(&j, &fresh, false);
+    ck_assert(join_may_vote(&j));
+    join_refused(&j, 3);
+    ck_assert(!join_may_vote(&j));
+    map_free(map);
+}
+END_TEST
+
+START_TEST(a_caller_with_a_newer_map_is_not_recorded_before_it_votes)
+{
+    struct map *map = three_nodes();
+    struct join j;
+    struct peer_identity empty = node(map, 2, 7, false);
+    join_init(&j, map, 1);
+    empty.epoch = 2;
+    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
+    map_free(map);
+}
+END_TEST
+
+START_TEST(one_stranger_that_can_be_reached_outweighs_a_majority)
+{
+    struct buf why = {0};
+    struct map *map = NULL;
+    struct map_plan plan = {"n1=h:1,n2=h:2,n3=h:3,n4=h:4,n5=h:5", "", 1, 3, 16, 0};
+    struct join j;
+    ck_assert_int_eq(map_bootstrap(&plan, &map, &why), DKV_OK);
+    join_init(&j, map, 1);
+    for (uint32_t id = 2; id <= 4; id++) {
+        struct peer_identity who = node(map, id, 7, id == 2);
+        join_link(&j, id, true);
+        join_answered(&j, &who, false);
+    }
+    ck_assert(!join_may_vote(&j));
+    join_link(&j, 2, false);
+    ck_assert(join_may_vote(&j));
+    buf_fini(&why);
+    map_free(map);
+}
+END_TEST
+
 START_TEST(an_answer_is_new_known_or_a_strangers)
 {
     struct map *map = three_nodes();
@@ -294,6 +341,9 @@ Suite *join_suite(void)
     tcase_add_test(t, a_directory_that_replaces_another_records_only_those_who_vote);
     tcase_add_test(t, a_directory_waits_for_the_newest_map_anyone_who_answered_has);
     tcase_add_test(t, a_directory_that_votes_is_over_when_the_map_gives_its_node_another_life);
+    tcase_add_test(t, one_who_knows_another_directory_outweighs_a_majority);
+    tcase_add_test(t, a_caller_with_a_newer_map_is_not_recorded_before_it_votes);
+    tcase_add_test(t, one_stranger_that_can_be_reached_outweighs_a_majority);
     suite_add_tcase(s, t);
     return s;
 }

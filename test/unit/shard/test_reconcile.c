@@ -75,6 +75,7 @@ static const struct {
     {"it is promoted", "1v 3v 7s", "1 7", 7, 5, "1v 3v 7v"},
     {"and now the old one goes", "1v 3v 7v", "1 7", 0, 5, "1v 7v"},
     {"a standby that nobody wants goes", "1v 2v 3v 8s", "1 2 3", 0, 5, "1v 2v 3v"},
+    {"also while the voters are not all there", "1v 2v- 8s", "1 2", 0, 5, "1v 2v"},
     {"of a node given up twice", "1v 2v 7s-", "1 2 8", 7, 5, "1v 2v"},
     {"a standby that does not belong is not promoted", "1v- 2v 7s", "2 1 7", 0, 5, " close 7"},
     {"a spare that belongs becomes a standby", "1v 2v 3v 7p", "1 2 3 7", 0, 5, "1v 2v 3v 7s"},
@@ -85,6 +86,9 @@ static const struct {
 
     {"the leader does not belong: the others first", "1v 2v 3v-", "2 7 8", 0, 1, "1v 2v"},
     {"the leader does not belong: it hands over", "1v 2v 3v", "2 3", 0, 1, "transfer"},
+    {"it adds before it hands over", "1v 2v", "2 7", 0, 1, "1v 2v 7s"},
+    {"and promotes", "1v 2v 7s", "2 7", 7, 5, "1v 2v 7v"},
+    {"a standby cannot take over", "1v 2v- 7s", "2 7", 0, 5, " close 7"},
     {"nobody can take over yet", "1v 2v< 3v-", "2 3", 0, 1, ""},
 
     {"a newer map was at work already", "1v 2v 8v", "1 2 3", 0, 6, ""},
