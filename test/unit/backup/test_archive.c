@@ -336,6 +336,51 @@ START_TEST(what_makes_no_sense_is_refused_though_its_checksums_are_right)
 }
 END_TEST
 
+/* One shard with the keys "b" and that one, whose value has so many bytes. */
+static void write_two(const char *second, size_t value_len, struct buf *out)
+{
+    static uint8_t zeroes[VALUE_BYTES_MAX];
+    struct archive_writer *w = archive_writer_new(CLUSTER, TIME_MS, 1);
+    archive_begin(w, 1);
+    archive_put(w, &(struct archive_key){.key = slice_str("b")});
+    archive_put(w, &(struct archive_key){.key = slice_str(second), .value = slice_of(zeroes, value_len)});
+    archive_end(w);
+    ck_assert_int_eq(archive_finish(w), DKV_OK);
+    buf_reset(out);
+    buf_put(out, buf_slice(archive_output(w)));
+    archive_writer_free(w);
+}
+
+START_TEST(keys_ascend_within_a_block_and_from_one_to_the_next)
+{
+    struct buf archive = {0};
+    size_t value_len = _i == 0 ? 0 : VALUE_BYTES_MAX;
+    write_two("c", value_len, &archive);
+    ck_assert(passes(buf_slice(&archive)));
+    write_two("b", value_len, &archive);
+    ck_assert_int_eq(read_bad(&archive), DKV_CORRUPT);
+    write_two("a", value_len, &archive);
+    ck_assert_int_eq(read_bad(&archive), DKV_CORRUPT);
+    buf_fini(&archive);
+}
+END_TEST
+
+START_TEST(a_block_of_another_archive_is_noticed_though_all_counts_fit)
+{
+    struct buf archive = {0};
+    struct buf other = {0};
+    size_t at[8];
+    write_two("c", 0, &archive);
+    write_two("d", 0, &other);
+    ck_assert_uint_eq(other.len, archive.len);
+    ck_assert_uint_eq(blocks_of(&archive, at, 8), 5); /* head, part, keys, end, manifest */
+    memcpy(archive.data + at[2], other.data + at[2], at[3] - at[2]);
+    ck_assert_int_eq(read_bad(&archive), DKV_CORRUPT);
+    buf_fini(&archive);
+    buf_fini(&other);
+}
+END_TEST
+
 static dkv_err on_second_key(void *ctx, const struct archive_key *key)
 {
     unsigned *told = ctx;
@@ -395,6 +440,20 @@ START_TEST(every_failed_allocation_is_told)
 }
 END_TEST
 
+START_TEST(a_key_that_found_no_memory_is_told_though_there_is_some_again)
+{
+    static const uint8_t value[1000];
+    struct archive_writer *w = archive_writer_new(CLUSTER, TIME_MS, 1);
+    archive_begin(w, 1);
+    mem_fail_after(0);
+    archive_put(w, &(struct archive_key){.key = slice_str("k"), .value = slice_of(value, sizeof value)});
+    mem_fail_after(-1);
+    archive_end(w);
+    ck_assert_int_eq(archive_finish(w), DKV_NO_MEMORY);
+    archive_writer_free(w);
+}
+END_TEST
+
 /* ---- golden files ------------------------------------------------------------------------------------- */
 
 /* Written anew with UPDATE=1 in the environment; a released version's never is. */
@@ -441,8 +500,11 @@ Suite *archive_suite(void)
     tcase_add_test(t, every_flipped_bit_and_every_truncation_is_noticed);
     tcase_add_test(t, blocks_that_are_missing_doubled_or_changed_about_are_noticed);
     tcase_add_test(t, what_makes_no_sense_is_refused_though_its_checksums_are_right);
+    tcase_add_loop_test(t, keys_ascend_within_a_block_and_from_one_to_the_next, 0, 2);
+    tcase_add_test(t, a_block_of_another_archive_is_noticed_though_all_counts_fit);
     tcase_add_test(t, an_error_of_who_takes_the_keys_ends_the_reading);
     tcase_add_test(t, every_failed_allocation_is_told);
+    tcase_add_test(t, a_key_that_found_no_memory_is_told_though_there_is_some_again);
     tcase_add_test(t, archives_of_every_released_version_are_read);
     suite_add_tcase(s, t);
     return s;

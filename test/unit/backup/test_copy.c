@@ -126,6 +126,7 @@ static struct reply host_answer(struct cluster *c, struct host *h, const struct 
     }
     ck_assert(q->file == 0 || q->file == h->index);
     ck_assert_uint_le(q->at_least, h->index);
+    ck_assert_uint_eq(q->at_least, KEYS);
     return host_piece(c, h, q);
 }
 
@@ -267,7 +268,10 @@ START_TEST(a_node_that_gets_no_further_is_left)
         ck_assert_uint_le(now, 30000);
         reply = (struct reply){.more = true, .count = now < 10000 ? now : 10000};
         ck_assert_int_eq(copy_take(copy, &reply, now), DKV_MORE);
+        ck_assert(now >= 20000 || copy_losses(copy) == 0); /* not while it does, nor soon after */
     }
+    reply = (struct reply){.more = true};
+    ck_assert_int_eq(copy_take(copy, &reply, 20250), DKV_MORE); /* the next one has its own time */
     copy_ask(copy, &q);
     ck_assert(slice_eq(q.key, slice_str("n2")));
     copy_free(copy);
@@ -324,6 +328,86 @@ START_TEST(when_no_node_can_give_it_the_last_reason_is_told)
 }
 END_TEST
 
+/* From the node n1 alone, which has told that index at the time 0. */
+static struct copy *copy_of_one(struct copy_source from, uint64_t index, struct archive_writer *w)
+{
+    from.nodes[0] = slice_str("n1");
+    from.node_count = 1;
+    struct copy *copy = copy_new(&from, w, 0);
+    ck_assert_int_eq(copy_take(copy, &(struct reply){.index = index}, 0), DKV_MORE);
+    return copy;
+}
+
+START_TEST(a_whole_snapshot_that_is_not_the_one_asked_for_is_refused)
+{
+    static const struct {
+        uint64_t cluster;
+        uint32_t shard;
+        uint64_t at_least, said; /* its index is KEYS + 1 */
+        dkv_err err;
+    } cases[] = {
+        {CLUSTER, 1, KEYS + 1, KEYS + 1, DKV_OK},
+        {CLUSTER, 1, KEYS + 2, KEYS + 1, DKV_MALFORMED}, /* it lacks what was acknowledged */
+        {CLUSTER, 1, KEYS + 2, KEYS + 2, DKV_CORRUPT},
+        {CLUSTER, 2, KEYS + 1, KEYS + 1, DKV_CORRUPT},
+        {CLUSTER + 1, 1, KEYS + 1, KEYS + 1, DKV_CORRUPT},
+    };
+    struct host h = {0};
+    host_fill(&h, 1);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct copy_source from = {.cluster = cases[i].cluster, .shard = cases[i].shard};
+        struct archive_writer *w = archive_writer_new(CLUSTER, 1, 1);
+        struct copy *copy = copy_of_one(from, cases[i].at_least, w);
+        struct reply all = {
+            .id = 1, .index = cases[i].said, .count = h.file.len, .value = buf_slice(&h.file)};
+        dkv_err err = copy_take(copy, &all, 1);
+        ck_assert_int_eq(err == DKV_MORE ? copy_take(copy, &all, 2) : err, cases[i].err);
+        copy_free(copy);
+        archive_writer_free(w);
+    }
+    buf_fini(&h.file);
+}
+END_TEST
+
+START_TEST(patience_begins_anew_with_each_piece_but_parts_are_not_begun_for_ever)
+{
+    struct copy_source from = {.cluster = CLUSTER, .shard = 1, .patience_ms = PATIENCE};
+    struct archive_writer *w = archive_writer_new(CLUSTER, 1, 1);
+    struct copy *copy = copy_of_one(from, KEYS, w);
+    struct reply piece = {.id = 1, .index = KEYS, .count = 100, .value = slice_str("x")};
+    struct request q;
+    dkv_err err = DKV_MORE;
+    for (uint64_t now = 0; err == DKV_MORE; now += PATIENCE) {
+        ck_assert_uint_lt(copy_losses(copy), 100);
+        ck_assert_int_eq(copy_take(copy, &piece, now), DKV_MORE);
+        ck_assert_uint_eq(copy_ask(copy, &q), 0);
+        err = copy_take(copy, &(struct reply){.err = DKV_NOT_FOUND}, now + PATIENCE - 1);
+    }
+    ck_assert_int_eq(err, DKV_NOT_FOUND);
+    ck_assert_uint_gt(copy_losses(copy), 3);
+    copy_free(copy);
+    archive_writer_free(w);
+}
+END_TEST
+
+START_TEST(a_piece_that_is_empty_or_does_not_fit_the_file_is_refused)
+{
+    static const struct {
+        const char *bytes;
+        uint64_t count;
+    } second[] = {{"", 3}, {"xxx", 3}, {"x", 4}};
+    struct archive_writer *w = archive_writer_new(CLUSTER, 1, 1);
+    struct copy *copy = copy_of_one((struct copy_source){.cluster = CLUSTER, .shard = 1}, KEYS, w);
+    struct reply piece = {.id = 1, .index = KEYS, .count = 3, .value = slice_str("x")};
+    ck_assert_int_eq(copy_take(copy, &piece, 1), DKV_MORE);
+    piece.value = slice_str(second[_i].bytes);
+    piece.count = second[_i].count;
+    ck_assert_int_eq(copy_take(copy, &piece, 2), DKV_MALFORMED);
+    copy_free(copy);
+    archive_writer_free(w);
+}
+END_TEST
+
 START_TEST(without_an_index_there_is_no_copy)
 {
     struct copy_source from = {.shard = 1, .nodes = {slice_str("n1")}, .node_count = 1};
@@ -358,6 +442,9 @@ Suite *copy_suite(void)
     tcase_add_test(t, a_node_that_gets_no_further_is_left);
     tcase_add_test(t, the_leader_is_asked_last_but_before_those_that_failed_before);
     tcase_add_test(t, when_no_node_can_give_it_the_last_reason_is_told);
+    tcase_add_test(t, a_whole_snapshot_that_is_not_the_one_asked_for_is_refused);
+    tcase_add_test(t, patience_begins_anew_with_each_piece_but_parts_are_not_begun_for_ever);
+    tcase_add_loop_test(t, a_piece_that_is_empty_or_does_not_fit_the_file_is_refused, 0, 3);
     tcase_add_test(t, without_an_index_there_is_no_copy);
     suite_add_tcase(s, t);
     return s;

@@ -19,6 +19,7 @@ static struct map *map;
 static struct memdisk *journal_disk;
 static struct memdisk *files;
 static struct journal *journal;
+static struct slice said; /* the node that the directory is said to be of */
 static struct found found;
 static struct buf why;
 
@@ -80,6 +81,7 @@ static void teardown(void)
     memdisk_free(journal_disk);
     memdisk_free(files);
     map_free(map);
+    said = (struct slice){0};
     buf_fini(&why);
 }
 
@@ -141,7 +143,8 @@ static void mark(uint32_t group, uint64_t index, uint64_t term, bool anew)
 /* The node is killed, and its directory read. */
 static dkv_err read_it(void)
 {
-    struct found_source from = {.journal = memdisk_disk(journal_disk), .files = memdisk_disk(files)};
+    struct found_source from = {
+        .journal = memdisk_disk(journal_disk), .files = memdisk_disk(files), .name = said};
     if (journal != NULL) {
         (void)journal_put_note(journal, 99, slice_str("the commit indexes leave with it"));
         journal_turn(journal, 1, 0);
@@ -290,6 +293,46 @@ START_TEST(a_change_behind_the_snapshot_is_later_than_its_own)
 }
 END_TEST
 
+START_TEST(a_fetched_snapshot_voids_a_longer_log_and_its_changes_whether_marked_or_not)
+{
+    put(1, 1, 7, 1);
+    put_change(1, 8, 1, &one);
+    put_snapshot(1, 5, 2, &two);
+    if (_i == 1) {
+        mark(1, 5, 2, true);
+    }
+    ck_assert_int_eq(read_it(), DKV_OK);
+    expect_log(1, 2, 5, 5);
+    ck_assert_uint_eq(members_voters(&found.logs[1].members), 2);
+    ck_assert(!found_is_damaged(&found));
+}
+END_TEST
+
+START_TEST(a_whole_snapshot_under_the_name_of_another_cannot_be_used)
+{
+    static const struct snapfile_id marked = {.group = 1, .index = 5, .term = 2};
+    static const struct snapfile_id others[] = {{.group = 1, .index = 5, .term = 2}, /* of another cluster */
+                                                {.group = 2, .index = 5, .term = 2},
+                                                {.group = 1, .index = 4, .term = 2},
+                                                {.group = 1, .index = 5, .term = 1}};
+    char name[SNAPFILE_NAME_BYTES];
+    char to[SNAPFILE_NAME_BYTES];
+    map->cluster ^= _i == 0;
+    put_snapshot(others[_i].group, others[_i].index, others[_i].term, &one);
+    snapfile_name(&others[_i], name);
+    snapfile_name(&marked, to);
+    if (_i != 0) {
+        memdisk_rename(files, name, to);
+    }
+    mark(1, 5, 2, true);
+    put_snapshot(2, 3, 1, &one);
+    mark(2, 3, 1, true);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert_int_eq(found.logs[1].usable, DKV_CORRUPT);
+    ck_assert(found.lacks_snapshot);
+}
+END_TEST
+
 START_TEST(a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read)
 {
     char name[SNAPFILE_NAME_BYTES];
@@ -306,6 +349,10 @@ START_TEST(a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read
     memdisk_drop(files, name);
     ck_assert_int_eq(read_it(), DKV_OK);
     ck_assert_int_eq(found.logs[1].usable, DKV_NOT_FOUND);
+    put_snapshot(1, 5, 2, &one);
+    memdisk_truncate(files, name, memdisk_get(files, name).len - 1);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert_int_eq(found.logs[1].usable, DKV_CORRUPT);
 }
 END_TEST
 
@@ -317,7 +364,7 @@ START_TEST(a_lost_snapshot_is_not_needed_if_the_journal_has_all_that_it_stood_fo
     put(2, _i == 0 ? 2 : 1, 7, 2); /* the first entry is gone, or they are of another term */
     mark(2, 5, _i == 0 ? 2 : 3, false);
     ck_assert_int_eq(read_it(), DKV_OK);
-    ck_assert(found.lacks_snapshot);
+    ck_assert(found.lacks_snapshot && !found_is_damaged(&found));
     ck_assert_int_eq(found.logs[1].usable, DKV_OK);
     ck_assert_uint_eq(found.logs[1].snapshot, 0);
     ck_assert_uint_eq(found.logs[1].members.n, 1);
@@ -338,6 +385,7 @@ START_TEST(a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_who
     expect_log(1, 2, 9, 9);
     expect_log(2, 1, 3, 0);
     ck_assert(found.overtaken && found.logs[2].snapshot == 0);
+    ck_assert_uint_eq(found.logs[1].snapshot, 9);
     snapfile_name(&(struct snapfile_id){.group = 1, .index = 9, .term = 2}, name);
     memdisk_flip(files, name, 300);
     ck_assert_int_eq(read_it(), DKV_OK);
@@ -378,6 +426,27 @@ START_TEST(entries_just_behind_a_file_without_a_mark_go_on_from_it_unless_they_a
     ck_assert_int_eq(read_it(), DKV_OK);
     ck_assert_int_eq(found.logs[1].usable, DKV_OK);
     expect_log(1, term < 2 ? 2 : term, term < 2 ? 5 : 8, 5);
+}
+END_TEST
+
+START_TEST(a_log_that_ends_before_its_snapshot_is_as_far_as_that)
+{
+    put(1, 1, 3, 1);
+    put_snapshot(1, 5, 2, &one);
+    mark(1, 5, 2, false);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert(found_is_damaged(&found));
+    expect_log(1, 2, 5, 5);
+}
+END_TEST
+
+START_TEST(a_log_ends_before_a_gap_in_it)
+{
+    put(1, 1, 3, 1);
+    put(1, 5, 2, 1);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert(found_is_damaged(&found));
+    expect_log(1, 1, 3, 0);
 }
 END_TEST
 
@@ -436,6 +505,25 @@ START_TEST(a_directory_without_a_map_or_a_journal_is_no_members)
 }
 END_TEST
 
+START_TEST(a_name_stands_in_for_a_lost_journal_and_is_held_against_one_that_is_there)
+{
+    put_snapshot(1, 5, 2, &one);
+    said = slice_str("n2");
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert(!found.headless);
+    said = slice_str("n3");
+    ck_assert_int_eq(read_it(), DKV_CONFIG);
+    memdisk_free(journal_disk);
+    journal_disk = memdisk_new();
+    ck_assert_int_eq(read_it(), DKV_OK);
+    ck_assert(found.headless && found_is_damaged(&found));
+    ck_assert_uint_eq(found.node, 3);
+    expect_log(1, 2, 5, 5);
+    said = slice_str("n4");
+    ck_assert_int_eq(read_it(), DKV_CONFIG);
+}
+END_TEST
+
 START_TEST(a_journal_beside_the_map_of_another_cluster_is_refused)
 {
     journal_abandon(journal);
@@ -457,6 +545,32 @@ START_TEST(a_disk_that_fails_is_told)
     memdisk_fail_reads(files, DKV_OK);
     memdisk_fail_reads(journal_disk, DKV_IO);
     ck_assert_int_eq(read_it(), DKV_IO);
+}
+END_TEST
+
+static const struct disk_ops *sound_ops;
+
+static dkv_err open_no_snapshot(struct disk *disk, const char *name, struct disk_file **out)
+{
+    struct snapfile_id id;
+    return snapfile_parse_name(name, &id) ? DKV_IO : sound_ops->open(disk, name, out);
+}
+
+/* It may be whole: to go on without it would give up what another try can save. */
+START_TEST(a_snapshot_that_cannot_be_read_is_not_taken_for_lost_whether_marked_or_not)
+{
+    struct disk *disk = memdisk_disk(files);
+    struct disk_ops ops = *disk->ops;
+    put_snapshot(1, 5, 2, &one);
+    if (_i == 1) {
+        mark(1, 5, 2, true);
+    }
+    ops.open = open_no_snapshot;
+    sound_ops = disk->ops;
+    disk->ops = &ops;
+    dkv_err err = read_it();
+    disk->ops = sound_ops;
+    ck_assert_int_eq(err, DKV_IO);
 }
 END_TEST
 
@@ -510,6 +624,8 @@ Suite *found_suite(void)
     tcase_add_test(c, by_which_directory_others_are_known_here);
     tcase_add_test(c, the_configuration_is_the_latest_in_log_or_snapshot);
     tcase_add_test(c, a_change_behind_the_snapshot_is_later_than_its_own);
+    tcase_add_loop_test(c, a_fetched_snapshot_voids_a_longer_log_and_its_changes_whether_marked_or_not, 0, 2);
+    tcase_add_loop_test(c, a_whole_snapshot_under_the_name_of_another_cannot_be_used, 0, 4);
     tcase_add_test(c, a_snapshot_that_is_missing_or_damaged_is_told_and_the_others_are_read);
     tcase_add_loop_test(c, a_lost_snapshot_is_not_needed_if_the_journal_has_all_that_it_stood_for, 0, 2);
     tcase_add_test(c, a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_whole);
@@ -517,11 +633,15 @@ Suite *found_suite(void)
     tcase_add_test(c, of_a_log_that_does_not_follow_its_snapshot_that_is_left);
     tcase_add_loop_test(c, entries_just_behind_a_file_without_a_mark_go_on_from_it_unless_they_are_older, 0,
                         3);
+    tcase_add_test(c, a_log_that_ends_before_its_snapshot_is_as_far_as_that);
+    tcase_add_test(c, a_log_ends_before_a_gap_in_it);
     tcase_add_test(c, a_group_that_the_map_does_not_know_is_damage);
     tcase_add_test(c, any_sound_header_tells_the_node_and_without_one_it_is_refused);
     tcase_add_test(c, a_directory_without_a_map_or_a_journal_is_no_members);
+    tcase_add_test(c, a_name_stands_in_for_a_lost_journal_and_is_held_against_one_that_is_there);
     tcase_add_test(c, a_journal_beside_the_map_of_another_cluster_is_refused);
     tcase_add_test(c, a_disk_that_fails_is_told);
+    tcase_add_loop_test(c, a_snapshot_that_cannot_be_read_is_not_taken_for_lost_whether_marked_or_not, 0, 2);
     tcase_add_test(c, memory_may_run_out_anywhere);
     tcase_add_test(c, nothing_is_written);
     suite_add_tcase(s, c);

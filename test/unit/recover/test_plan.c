@@ -216,6 +216,16 @@ START_TEST(a_damaged_journal_is_chosen_only_if_it_is_further_and_then_something_
 }
 END_TEST
 
+START_TEST(a_journal_that_a_snapshot_has_overtaken_does_not_make_a_majority)
+{
+    logs[0][SHARD] = log_of(1, 5, 5);
+    logs[1][SHARD] = log_of(1, 4, 4);
+    dirs[1].overtaken = true;
+    ck_assert_int_eq(make(2)->loss, PLAN_UNKNOWN);
+    ck_assert_uint_eq(plan.shards[SHARD].here, 1);
+}
+END_TEST
+
 START_TEST(one_that_has_lost_its_life_is_held_against_the_directory_that_others_know)
 {
     buf_put_text(&dirs[0].damage, "some");
@@ -226,6 +236,8 @@ START_TEST(one_that_has_lost_its_life_is_held_against_the_directory_that_others_
     dirs[0].incarnation[0] = 9;
     ck_assert_int_eq(plan_make(dirs, 2, &plan, &clash), DKV_CONFIG);
     ck_assert_int_eq(clash.kind, PLAN_STRANGER);
+    dirs[0].headless = true; /* nothing is left to hold against it */
+    (void)make(2);
 }
 END_TEST
 
@@ -336,6 +348,7 @@ Suite *plan_suite(void)
     tcase_add_test(c, a_log_without_its_snapshot_is_neither_chosen_nor_counted);
     tcase_add_test(c, entries_known_to_be_committed_and_missing_are_a_loss_even_with_a_majority);
     tcase_add_test(c, a_damaged_journal_is_chosen_only_if_it_is_further_and_then_something_may_be_lost);
+    tcase_add_test(c, a_journal_that_a_snapshot_has_overtaken_does_not_make_a_majority);
     tcase_add_test(c, one_that_has_lost_its_life_is_held_against_the_directory_that_others_know);
     tcase_add_test(c, a_directory_that_its_node_gave_up_has_no_say);
     tcase_add_test(c, a_log_of_a_former_replica_has_no_say);

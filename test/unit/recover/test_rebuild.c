@@ -275,6 +275,8 @@ START_TEST(the_new_directories_are_those_of_members_that_vote)
         ck_assert_uint_eq(made.node, node);
         ck_assert_uint_eq(made.life, 1);
         ck_assert_uint_eq(made.map->epoch, 1);
+        ck_assert(!made.overtaken && !made.lacks_snapshot && !found_is_damaged(&made));
+        ck_assert_mem_eq(made.peers[2 - node].incarnation, incarnations[2 - node], INCARNATION_BYTES);
         ck_assert_uint_eq(made.logs[SHARD].last, node == seat() ? LAST + REBUILD_GAP : 0);
         ck_assert_uint_eq(made.logs[SHARD].term, node == seat() ? 3 : 0);
         ck_assert_int_eq(made.logs[SHARD].usable, DKV_OK);
@@ -306,6 +308,54 @@ START_TEST(a_log_that_is_there_from_its_first_entry_stands_in_for_a_lost_snapsho
     make_plan();
     ck_assert_int_eq(plan.shards[SHARD].loss, PLAN_UNKNOWN);
     ck_assert_uint_eq(rebuilt_hash(LAST), state_hash(twin));
+}
+END_TEST
+
+/* The node ended before it marked a snapshot that it had fetched. */
+START_TEST(entries_of_a_log_that_a_snapshot_has_replaced_are_not_applied)
+{
+    struct journal *journal = open_journal(old_journal, old_map, 1);
+    struct journal *lost = open_journal(new_journal[0], old_map, 1);
+    struct entry stale = {.term = 1, .type = ENTRY_BARRIER};
+    for (uint64_t i = 1; i <= LAST; i++) {
+        put_entry(lost, i);
+    }
+    put_snapshot(lost);
+    journal_abandon(lost);
+    for (uint64_t i = 1; i <= LAST + 2; i++) {
+        (void)journal_put_entries(journal, SHARD, i, &stale, 1);
+    }
+    end_journal(journal, old_journal);
+    ck_assert_int_eq(maps_write_first(source.files, old_map), DKV_OK);
+    make_plan();
+    ck_assert_uint_eq(rebuilt_hash(LAST), state_hash(twin));
+}
+END_TEST
+
+START_TEST(a_command_that_cannot_be_read_is_not_passed_over)
+{
+    struct journal *journal = open_journal(old_journal, old_map, 1);
+    struct entry entry = {.term = 2, .type = ENTRY_COMMAND, .data = slice_str("\x01")};
+    put_entry(journal, 1);
+    (void)journal_put_entries(journal, SHARD, 2, &entry, 1);
+    put_entry(journal, 3);
+    end_journal(journal, old_journal);
+    ck_assert_int_eq(maps_write_first(source.files, old_map), DKV_OK);
+    make_plan();
+    ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_CORRUPT);
+}
+END_TEST
+
+START_TEST(a_journal_that_has_lost_entries_since_the_plan_is_refused)
+{
+    make_old(true);
+    memdisk_free(old_journal);
+    old_journal = memdisk_new();
+    source.journal = memdisk_disk(old_journal);
+    struct journal *journal = open_journal(old_journal, old_map, 1);
+    (void)journal_put_entries(journal, SHARD, 1, &(struct entry){.term = 2, .type = ENTRY_BARRIER}, 1);
+    end_journal(journal, old_journal);
+    ck_assert_int_eq(rebuild_files(&rebuild, &why), DKV_CORRUPT);
 }
 END_TEST
 
@@ -502,6 +552,9 @@ Suite *rebuild_suite(void)
     tcase_add_test(c, the_new_directories_are_those_of_members_that_vote);
     tcase_add_test(c, a_shard_without_a_log_begins_far_behind_what_it_had);
     tcase_add_test(c, a_log_that_is_there_from_its_first_entry_stands_in_for_a_lost_snapshot);
+    tcase_add_test(c, entries_of_a_log_that_a_snapshot_has_replaced_are_not_applied);
+    tcase_add_test(c, a_command_that_cannot_be_read_is_not_passed_over);
+    tcase_add_test(c, a_journal_that_has_lost_entries_since_the_plan_is_refused);
     tcase_add_test(c, the_nodes_that_go_on_are_named_and_so_are_their_replicas);
     tcase_add_test(c, a_disk_that_fails_at_any_call_is_told);
     tcase_add_test(c, wherever_a_bit_flips_all_entries_before_it_are_saved);

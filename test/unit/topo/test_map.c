@@ -24,7 +24,7 @@ static struct map *bootstrap(const char *cluster, uint32_t shards, uint32_t repl
 
 START_TEST(the_first_map_places_replicas_round_the_nodes)
 {
-    struct map *map = bootstrap("b=host-b:7000,c=[::1]:7001,a=10.0.0.1:7002,d=h:1", 5, 3);
+    struct map *map = bootstrap("b=host-b:7000,c=[::1]:7001,a=10.0.0.1:7000,d=h:1", 5, 3);
     ck_assert_uint_eq(map->epoch, 1);
     ck_assert_uint_eq(map->node_count, 4);
     ck_assert_uint_eq(map->shard_count, 6);
@@ -152,6 +152,8 @@ static const struct {
     {THREE, 8, 0, 128, "replicas is 0: it must be odd, at most 7 and at most the number of nodes, 3"},
     {THREE, 8, 2, 128, "replicas is 2: it must be odd, at most 7 and at most the number of nodes, 3"},
     {THREE, 8, 5, 128, "replicas is 5: it must be odd, at most 7 and at most the number of nodes, 3"},
+    {"a=h:1,b=h:2,c=h:3,d=h:4,e=h:5,f=h:6,g=h:7,h=h:8,i=h:9", 8, 9, 128,
+     "replicas is 9: it must be odd, at most 7 and at most the number of nodes, 9"},
     {THREE, 8, 3, 0, "vnodes is 0: allowed are 1 to 1024"},
     {THREE, 8, 3, 1025, "vnodes is 1025: allowed are 1 to 1024"},
 };
@@ -340,6 +342,16 @@ static void break_replica_id_twice(struct map *m)
 {
     m->shards[1].replicas[0].id = m->shards[4].replicas[2].id;
 }
+static void break_replica_id_low_twice(struct map *m)
+{
+    m->shards[1].replicas[0].id = m->shards[0].replicas[0].id;
+}
+static void break_meta_is_a_shard(struct map *m)
+{
+    for (uint32_t i = 0; i < m->shard_count; i++) {
+        m->shards[i].id++;
+    }
+}
 /* clang-format on */
 
 static void (*const breaks[])(struct map *m) = {
@@ -365,6 +377,8 @@ static void (*const breaks[])(struct map *m) = {
     break_replica_id_next,
     break_replica_id_twice,
     break_life,
+    break_replica_id_low_twice,
+    break_meta_is_a_shard,
 };
 
 START_TEST(a_map_with_any_invariant_broken_is_malformed)
@@ -468,6 +482,10 @@ START_TEST(a_replaced_node_has_one_more_life_and_new_ids_and_nothing_else_change
     struct map *third = map_replace_node(next, 2);
     ck_assert_uint_eq(map_node(third, 2)->life, 3);
     ck_assert(map_follows(map, third));
+    struct map *back = map_replace_node(third, 2);
+    back->nodes[1].life = 2;
+    ck_assert(!map_follows(third, back)); /* new ids do not bring a former life back */
+    map_free(back);
     struct map *again = decoded(third);
     assert_same(third, again);
     ck_assert_uint_eq(map_node(again, 2)->life, 3);
@@ -502,6 +520,18 @@ static void stray_address(struct map *m)
 {
     m->nodes[2].peer.port++;
 }
+static void stray_host(struct map *m)
+{
+    m->nodes[2].peer.host[0]++;
+}
+static void stray_vnodes(struct map *m)
+{
+    m->vnodes++;
+}
+static void stray_replica_more(struct map *m)
+{
+    m->shards[2].replica_count++;
+}
 static void stray_life(struct map *m)
 {
     m->nodes[1].life = 0;
@@ -529,7 +559,8 @@ static void (*const strays[])(struct map *m) = {
     stray_name,    stray_address,
     stray_life,    stray_new_id_of_an_old_life,
     stray_place,   stray_old_id_of_a_new_life,
-    stray_shard,
+    stray_shard,   stray_host,
+    stray_vnodes,  stray_replica_more,
 };
 
 START_TEST(a_map_that_no_change_explains_does_not_follow)
