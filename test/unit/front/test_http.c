@@ -105,6 +105,17 @@ START_TEST(v1_takes_bytes_and_tells_all_there_is_to_say)
 }
 END_TEST
 
+START_TEST(a_plus_is_a_blank_in_the_query_alone_and_a_long_target_stays_whole)
+{
+    char request[1024];
+    check(1, "PUT /kv/a+b\n" HOST "\n1", "200 *");
+    check(1, "PUT /kv/a%20b\n" HOST "\n2", "200 *");
+    check(2, "GET /v1/scan?prefix=a%2B&keys_only\n" HOST "\n", "200 {\"items\":[{\"key\":\"a+b\"}]}");
+    snprintf(request, sizeof request, "GET /v1/scan?prefix=a+&keys_only&to=z%0900d\n" HOST "\n", 0);
+    check(2, request, "200 {\"items\":[{\"key\":\"a b\"}]}");
+}
+END_TEST
+
 START_TEST(json_that_is_no_string_is_its_text_to_who_reads_bytes)
 {
     check(1, "PUT /kv/n\n" JSON "{\"value\":5}", "200 *");
@@ -130,6 +141,9 @@ START_TEST(an_answer_says_where_it_comes_from)
     web_ask(w, doors[2], "GET /kv/k\n" HOST "\n", &a);
     ck_assert_str_ne(web_field(&a, "X-DKV-Stale-Ms"), "");
     web_fini(&a);
+    web_ask(w, doors[2], "GET /kv/k?max_stale=1h\n" HOST "\n", &a);
+    ck_assert_str_eq(web_field(&a, "X-DKV-Consistency"), "stale");
+    web_fini(&a);
     web_ask(w, doors[2], "GET /kv/k?consistency=stale\n" HOST "\n", &a);
     ck_assert_str_eq(web_field(&a, "X-DKV-Consistency"), "stale");
     ck_assert_str_eq(web_field(&a, "X-DKV-Node"), "n2");
@@ -153,6 +167,78 @@ START_TEST(an_answer_without_room_is_refused_but_never_that_of_a_change)
           "200 *\"value\":\"long\"*");
     web_room_bytes = SIZE_MAX;
     check(1, "GET /kv/k\n" HOST "\n", "200 {\"key\":\"k\",\"value\":\"long\"}");
+}
+END_TEST
+
+/* ---- heads and pages ---------------------------------------------------------------------------------- */
+
+static const struct {
+    const char *request;
+    const char *answer;
+    bool last; /* the connection ends behind it */
+    const char *then;
+} heads[] = {
+    {"PUT /kv/k\n" HOST "\nv", "200 *", false, "200 *"},
+    {"PUT /kv/k\n" HOST "Transfer-Encoding: chunked\n\nv", "200 *", true, "200 *"},
+    {"PUT /kv/k\n" HOST "Origin: http://evil.example\n\nv", "403 {\"detail\":\"*\"}", true, "404 *"},
+    {"PUT /kv/k\nHost: evil.example\n\nv", "421 *", true, "404 *"},
+    {"PUT /kv/k\n" HOST "Content-Length: 1048577\n\nv", "413 *1 MiB*", true, "404 *"},
+};
+
+START_TEST(nothing_is_read_behind_chunks_or_done_behind_a_head_that_is_refused)
+{
+    struct web_asked a;
+    ck_assert_msg(web_is_like(web_ask(w, doors[1], heads[_i].request, &a), heads[_i].answer), "%s", a.text);
+    ck_assert(a.last == heads[_i].last);
+    web_fini(&a);
+    check(1, "GET /kv/k\n" HOST "\n", heads[_i].then);
+}
+END_TEST
+
+START_TEST(a_door_that_stops_sends_its_clients_elsewhere)
+{
+    struct web_asked a;
+    http_stop(doors[1]);
+    web_ask(w, doors[1], "GET /readyz\n" HOST "\n", &a);
+    ck_assert_uint_eq(a.status, 503);
+    ck_assert(a.last);
+    web_fini(&a);
+}
+END_TEST
+
+START_TEST(a_page_may_not_be_framed_nor_run_scripts_from_elsewhere)
+{
+    struct web_asked a;
+    web_ask(w, doors[1], "GET /docs\n" HOST "\n", &a);
+    ck_assert_uint_eq(a.status, 200);
+    ck_assert(web_is_like(web_field(&a, "Content-Security-Policy"),
+                          "default-src 'none'; script-src 'self';*frame-ancestors 'none'*"));
+    web_fini(&a);
+}
+END_TEST
+
+/* ---- how new an answer is ----------------------------------------------------------------------------- */
+
+START_TEST(a_session_is_never_told_what_is_older_than_its_write)
+{
+    struct web_asked a;
+    char key[16];
+    char request[256];
+    uint32_t leader = world_leader(w, 1);
+    uint32_t behind = leader % 3 + 1;
+    snprintf(request, sizeof request, "PUT /kv/%s\n" HOST "\nv", key_in(w, 1, key));
+    for (uint32_t node = 1; node <= 3; node++) {
+        net_sim_cut(w->net, behind, node, node != behind);
+        net_sim_cut(w->net, node, behind, node != behind);
+    }
+    web_ask(w, doors[leader], request, &a);
+    ck_assert_uint_eq(a.status, 200);
+    snprintf(request, sizeof request,
+             "GET /kv/%s?consistency=session&timeout=200ms\n" HOST "X-DKV-Session: %s\n\n", key,
+             web_field(&a, "X-DKV-Session"));
+    web_fini(&a);
+    check(behind, request, "503 *");
+    check(leader, request, "200 *\"v\"}");
 }
 END_TEST
 
@@ -227,6 +313,13 @@ static const struct {
     {"GET /kv/k\n" HOST "If-Match: \"2\"\nIf-None-Match: \"2\"\n\n", "304 *"},
     {"GET /kv/new\n" HOST "If-Match: *\n\n", "404 *"},
     {"PUT /kv/k\n" HOST "If-Match: 2\n\nx", "422 *"},
+    {"PUT /kv/k\n" HOST "If-Match: 12\"\n\nx", "422 *"},
+    {"PUT /kv/k\n" HOST "If-Match: \"21\n\nx", "422 *"},
+    {"PUT /kv/k\n" HOST "If-Match: \"\n\nx", "422 *"},
+    {"PUT /kv/k\n" HOST "If-Match: \"2\"\nIf-None-Match: *\n\nx", "422 *"},
+    {"PUT /kv/k?if_id=0\n" HOST "\nx", "409 *"},
+    {"PUT /kv/new?if_id=0\n" HOST "\nx", "200 *"},
+    {"PUT /kv/k\n" HOST "If-Match: \"18446744073709551615\"\n\nx", "412 *"},
     {"PUT /kv/k\n" HOST "If-Match: \"1\", \"2\"\n\nx", "422 *"},
     {"PUT /kv/k\n" HOST "If-None-Match: \"2\"\n\nx", "422 *"},
     {"PUT /kv/k?cas=2&if_id=2\n" HOST "\nx", "422 *"},
@@ -280,6 +373,42 @@ START_TEST(a_request_that_comes_again_is_answered_as_the_first_at_any_node)
 }
 END_TEST
 
+#define ONCE HOST "Idempotency-Key: 1a\n\n"
+
+/* In one shard; {t}a was put once before. */
+static const struct {
+    const char *first;
+    const char *second;
+    const char *answer; /* to the second */
+} twins[] = {
+    {"PUT /v1/kv/{t}a\n" ONCE "v", "PUT /v1/kv/{t}b\n" ONCE "v", "200 *\"version\":1}"},
+    {"PUT /v1/kv/{t}a\n" ONCE "v", "PUT /v1/kv/{t}a\n" ONCE "w", "200 *\"version\":3}"},
+    {"PUT /v1/kv/{t}a\n" ONCE "v", "PUT /v1/kv/{t}a?ttl=1h\n" ONCE "v", "200 *\"version\":3}"},
+    {"PUT /v1/kv/{t}a\n" ONCE "v", "PUT /v1/kv/{t}a?cas=0\n" ONCE "v", "409 *"},
+    {"PUT /v1/kv/{t}a?cas=1\n" ONCE "v", "PUT /v1/kv/{t}a?cas=2\n" ONCE "v", "200 *\"version\":3}"},
+    {"DELETE /v1/kv/{t}a\n" ONCE, "PUT /v1/kv/{t}a\n" ONCE, "200 *\"version\":1}"},
+};
+
+START_TEST(two_different_writes_with_one_idempotency_key_are_both_done)
+{
+    check(1, "PUT /v1/kv/{t}a\n" HOST "\nold", "200 *");
+    check(1, twins[_i].first, "200 *");
+    check(2, twins[_i].second, twins[_i].answer);
+}
+END_TEST
+
+/* By then the answer to an earlier copy may be forgotten. */
+START_TEST(a_request_whose_body_took_a_minute_is_not_done)
+{
+    struct web_asked a;
+    web_begin_head(doors[1], "PUT /kv/k\n" ONCE "v", &a);
+    pass_ms(w, WRITE_LIFE_MS);
+    http_events.on_request(doors[1], &a.request);
+    ck_assert_msg(web_is_like(web_wait(w, &a), "503 *not_applied*"), "%s", a.text);
+    web_fini(&a);
+}
+END_TEST
+
 START_TEST(where_a_request_could_be_done_twice_its_key_is_refused)
 {
     teardown();
@@ -321,6 +450,10 @@ static const struct {
     {"get /kv/k\n" HOST "\n", "405 *"},
     {"PUT /docs\n" HOST "\n", "405 *"},
     {"GET /kv/%zz\n" HOST "\n", "400 *"},
+    {"GET /kv/%z4\n" HOST "\n", "400 *"},
+    {"GET /kv/%4z\n" HOST "\n", "400 *"},
+    {"PUT /kv/k?%=1\n" HOST "\n", "400 *"},
+    {"PUT /kv/k?csa=1&ttl=1s\n" HOST "\n", "422 *\"csa\"*"},
     {"GET /kv/a%\n" HOST "\n", "400 *"},
     {"GET /kv/a%4\n" HOST "\n", "400 *"},
     {"GET /kv/a?x=%\n" HOST "\n", "400 *"},
@@ -347,6 +480,12 @@ static const struct {
     {"POST /v1/txn\n" HOST "\n{\"then\":[{\"op\":\"get\"}]}",
      "422 {\"detail\":[{\"loc\":[\"body\",\"then\",0,\"key\"],*"},
     {"POST /v1/leader\n" HOST "\n{}", "422 *"},
+    {"POST /v1/leader\n" HOST "\n{\"shard\":4294967297}", "422 *"},
+    {"POST /v1/leader\n" HOST "\n{\"shard\":1,\"node\":2}", "422 *"},
+    {"POST /v1/leader\n" HOST "\n{\"shard\":1,\"to\":\"n2\"}", "422 *"},
+    {"POST /v1/txn\n" HOST "\n{\"then\":[{\"op\":\"delete\",\"key\":\"k\"}]", "400 *no JSON*"},
+    {"POST /v1/incr/k?by=1.5\n" HOST "\n", "422 *"},
+    {"GET /v1/scan?keys_only=perhaps\n" HOST "\n", "422 *"},
     {"POST /v1/leader\n" HOST "\n{\"shard\":9}", "400 {\"detail\":\"there is no such shard\"}"},
     {"POST /v1/leader\n" HOST "\n{\"shard\":1,\"node\":\"n9\"}",
      "400 {\"detail\":\"there is no such node\"}"},
@@ -485,6 +624,7 @@ START_TEST(without_a_majority_nothing_is_applied_and_stale_reads_go_on)
     web_fini(&a);
     check(1, "GET /kv/k?timeout=1s\n" HOST "\n", "503 *");
     check(1, "GET /kv/k?consistency=stale\n" HOST "\n", "200 {\"key\":\"k\",\"value\":\"v\"}");
+    check(1, "GET /kv/k?max_stale=1s&consistency=stale&timeout=1s\n" HOST "\n", "503 *");
     check(1, "GET /livez\n" HOST "\n", "200 {\"status\":\"ok\"}");
     check(1, "GET /readyz\n" HOST "\n", "503 {\"status\":\"not ready\"}");
     check(1, "GET /health\n" HOST "\n",
@@ -505,15 +645,24 @@ Suite *http_suite(void)
     tcase_add_loop_test(t, a_value_comes_back_as_it_was_put_or_was_refused, 0,
                         sizeof bodies / sizeof bodies[0]);
     tcase_add_test(t, v1_takes_bytes_and_tells_all_there_is_to_say);
+    tcase_add_test(t, a_plus_is_a_blank_in_the_query_alone_and_a_long_target_stays_whole);
     tcase_add_test(t, json_that_is_no_string_is_its_text_to_who_reads_bytes);
     tcase_add_test(t, an_answer_says_where_it_comes_from);
     tcase_add_test(t, an_answer_without_room_is_refused_but_never_that_of_a_change);
+    tcase_add_loop_test(t, nothing_is_read_behind_chunks_or_done_behind_a_head_that_is_refused, 0,
+                        sizeof heads / sizeof heads[0]);
+    tcase_add_test(t, a_door_that_stops_sends_its_clients_elsewhere);
+    tcase_add_test(t, a_page_may_not_be_framed_nor_run_scripts_from_elsewhere);
+    tcase_add_test(t, a_session_is_never_told_what_is_older_than_its_write);
     tcase_add_test(t, who_has_the_value_is_not_sent_it_again);
     tcase_add_loop_test(t, a_request_counts_under_its_condition_alone, 0,
                         sizeof conditions / sizeof conditions[0]);
     tcase_add_test(t, an_etag_is_a_condition_that_survives_a_new_key_of_the_same_version);
     tcase_add_test(t, a_link_from_elsewhere_leads_to_no_data);
     tcase_add_test(t, a_request_that_comes_again_is_answered_as_the_first_at_any_node);
+    tcase_add_loop_test(t, two_different_writes_with_one_idempotency_key_are_both_done, 0,
+                        sizeof twins / sizeof twins[0]);
+    tcase_add_test(t, a_request_whose_body_took_a_minute_is_not_done);
     tcase_add_test(t, where_a_request_could_be_done_twice_its_key_is_refused);
     tcase_add_test(t, a_request_that_waited_for_longer_than_it_may_take_is_not_done);
     tcase_add_loop_test(t, what_makes_no_sense_is_refused_by_name, 0, sizeof queries / sizeof queries[0]);

@@ -44,6 +44,8 @@ static const struct {
     {"GET http://localhost/a\n" HOST, 400},
     {"GET *\n" HOST, 400},
     {"GET /a b\n" HOST, 400},
+    {"GET /a\tb\n" HOST, 400},
+    {"GET /\n" HOST "X-B3-Sampled: 1\n", 0},
     {"GET /a\x01\n" HOST, 400},
     {"GET /a\x7f\n" HOST, 400},
     {"G\"T /\n" HOST, 400},
@@ -122,6 +124,19 @@ START_TEST(a_head_has_its_limits)
 }
 END_TEST
 
+START_TEST(a_host_that_is_longer_than_any_name_is_not_ours)
+{
+    char text[4096];
+    struct web_field fields[4];
+    struct web_head head;
+    unsigned status = 0;
+    snprintf(text, sizeof text, "GET /\nHost: %04000d\n", 1);
+    read_head(text, fields, &head);
+    ck_assert_ptr_nonnull(http_head_judge(&loopback, &head, &status));
+    ck_assert_uint_eq(status, 421);
+}
+END_TEST
+
 static const struct {
     const char *fields;
     unsigned on_loopback;
@@ -140,6 +155,8 @@ static const struct {
     {"Host: [::1\n", 421, 0},
     {"Host: localhost:8000\nOrigin: http://localhost:8000\n", 0, 0},
     {"Host: localhost:8000\nOrigin: http://localhost:8001\n", 403, 403},
+    {"Host: dkv.example\nOrigin: http://dkv.example.evil.example\n", 403, 403},
+    {"Host: localhost\nOrigin: http://localhost:8001\n", 403, 403},
     {"Host: localhost:8000\nOrigin: http://evil.example\n", 403, 403},
     {"Host: localhost:8000\nOrigin: null\n", 403, 403},
     {"Host: localhost:8000\nOrigin:\n", 403, 403},
@@ -168,9 +185,13 @@ static const struct {
     const char *text;
     unsigned status;
 } published[] = {
-    {"GET /\nHost: localhost:8000\n", 0},      {"GET /\nHost: n1:8000\n", 0},
-    {"GET /\nHost: 172.18.0.2:8000\n", 0},     {"GET /\nHost: [fd00::2]:8000\n", 0},
-    {"GET /\nHost: evil.example:8000\n", 421}, {"GET /\nHost: 1.2.3.4.example\n", 421},
+    {"GET /\nHost: localhost:8000\n", 0},
+    {"GET /\nHost: n1:8000\n", 0},
+    {"GET /\nHost: 172.18.0.2:8000\n", 0},
+    {"GET /\nHost: [fd00::2]:8000\n", 0},
+    {"GET /\nHost: evil.example:8000\n", 421},
+    {"GET /\nHost: 1.2.3.4.example\n", 421},
+    {"GET /\nHost: :8000\n", 421},
 };
 
 START_TEST(a_port_that_is_published_on_loopback_knows_no_strangers_name)
@@ -192,6 +213,7 @@ Suite *http_head_suite(void)
     tcase_add_loop_test(t, a_head_that_can_be_read_in_two_ways_is_refused, 0, sizeof heads / sizeof heads[0]);
     tcase_add_test(t, a_probe_in_http_1_0_need_not_name_the_host);
     tcase_add_test(t, a_head_has_its_limits);
+    tcase_add_test(t, a_host_that_is_longer_than_any_name_is_not_ours);
     tcase_add_loop_test(t, a_page_from_elsewhere_may_not_ask_here, 0, sizeof browsers / sizeof browsers[0]);
     tcase_add_loop_test(t, a_port_that_is_published_on_loopback_knows_no_strangers_name, 0,
                         sizeof published / sizeof published[0]);

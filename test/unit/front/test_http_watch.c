@@ -188,6 +188,35 @@ START_TEST(a_silent_watch_shows_that_it_lives)
 }
 END_TEST
 
+/* The last id in the stream is where a client goes on, also when it has seen no event. */
+START_TEST(what_changes_while_a_client_without_events_is_away_is_not_lost)
+{
+    struct web_asked a;
+    char cursor[128];
+    char request[256];
+    web_ask(w, h, "GET /v1/watch?key=k\n" HOST "\n", &a);
+    ck_assert_msg(web_is_like(a.text, "200 retry: *\nid: *\n\n"), "%s", a.text);
+    ck_assert_int_eq(sscanf(strstr(a.text, "id: "), "id: %127s", cursor), 1);
+    end(&a);
+    do_at_once("PUT /kv/k\n" HOST "\n1");
+    snprintf(request, sizeof request, "GET /v1/watch?key=k\n" HOST "Last-Event-ID: %s\n\n", cursor);
+    web_ask(w, h, request, &a);
+    ck_assert_msg(web_is_like(a.text, "200 *event: put\ndata: {\"key\":\"k\",\"value\":\"1\",*"), "%s",
+                  a.text);
+    end(&a);
+}
+END_TEST
+
+START_TEST(a_client_that_goes_leaves_no_poll_behind)
+{
+    struct web_asked a;
+    web_ask(w, h, "GET /v1/watch\n" HOST "\n", &a);
+    web_drain(h, &a);
+    pass_ms(w, 100);
+    end(&a);
+}
+END_TEST
+
 START_TEST(a_cursor_whose_changes_are_gone_is_told_so_and_goes_on)
 {
     static char request[70000];
@@ -262,6 +291,8 @@ Suite *http_watch_suite(void)
     tcase_add_test(t, a_watch_has_one_status_however_short_room_is_later);
     tcase_add_test(t, a_browser_that_comes_back_at_a_bad_moment_gets_200);
     tcase_add_test(t, a_silent_watch_shows_that_it_lives);
+    tcase_add_test(t, what_changes_while_a_client_without_events_is_away_is_not_lost);
+    tcase_add_test(t, a_client_that_goes_leaves_no_poll_behind);
     tcase_add_test(t, a_cursor_whose_changes_are_gone_is_told_so_and_goes_on);
     tcase_add_loop_test(t, a_watch_that_makes_no_sense_is_refused_before_it_begins, 0, 4);
     tcase_add_test(t, a_node_that_stops_ends_its_watches);

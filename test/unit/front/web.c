@@ -1,8 +1,11 @@
 /* web.c - see web.h. */
 #include "unit/front/web.h"
 
+#include "front/http_internal.h"
+
 #include <check.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 
 size_t web_room_bytes = SIZE_MAX;
@@ -75,7 +78,16 @@ static struct slice web_cut(const char **at, char c)
     return s;
 }
 
-void web_begin(struct http *h, const char *text, struct web_asked *a)
+static uint64_t web_length(const struct web_request *r)
+{
+    struct slice value;
+    if (http_head_get(&r->head, "Content-Length", &value)) {
+        return strtoull((const char *)value.data, NULL, 10);
+    }
+    return http_head_get(&r->head, "Transfer-Encoding", &value) ? WEB_LENGTH_UNKNOWN : r->body.len;
+}
+
+void web_begin_head(struct http *h, const char *text, struct web_asked *a)
 {
     struct web_head *head = &a->request.head;
     const char *at = text;
@@ -91,8 +103,13 @@ void web_begin(struct http *h, const char *text, struct web_asked *a)
     head->bytes = (size_t)(at - text);
     head->sound = true;
     a->request.body = slice_str(*at == '\0' ? at : at + 1);
-    head->body_length = a->request.body.len;
+    head->body_length = web_length(&a->request);
     http_events.on_head(h, &a->request);
+}
+
+void web_begin(struct http *h, const char *text, struct web_asked *a)
+{
+    web_begin_head(h, text, a);
     if (a->status == 0) {
         http_events.on_request(h, &a->request);
     }

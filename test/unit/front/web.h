@@ -1,7 +1,7 @@
 /* web.h - the web seam kept with memory: requests of HTTP as text, answers as text, no socket and no library.
  *
  * A request is written as people write it, with "\n" for each end of a line; what a backend checks (lengths,
- * chunks) is not looked at. */
+ * chunks) is not looked at, but Content-Length and Transfer-Encoding are believed. */
 #ifndef DKV_TEST_UNIT_FRONT_WEB_H
 #define DKV_TEST_UNIT_FRONT_WEB_H
 
@@ -31,6 +31,9 @@ struct http *web_open(struct world *w, uint32_t node);
 /* Parse the request and hand it over, as far as the door wants it. text stays the caller's, and has to live
  * on. */
 void web_begin(struct http *h, const char *text, struct web_asked *a);
+
+/* The head alone; http_events.on_request() brings the body. */
+void web_begin_head(struct http *h, const char *text, struct web_asked *a);
 
 /* Let time pass until it is answered, for 20 s at most. Returns a->text. */
 const char *web_wait(struct world *w, struct web_asked *a);
