@@ -4,6 +4,7 @@
 #include "unit/front/ask.h"
 #include "unit/front/guest.h"
 #include "unit/front/suites.h"
+#include "front/door_internal.h"
 #include "proto/value.h"
 #include "shard/node_internal.h"
 
@@ -163,6 +164,10 @@ START_TEST(what_cannot_be_done_is_told_in_the_words_of_redis)
         {"LPUSH l x", "-ERR unknown command 'LPUSH': values are strings, there are no lists"},
         {"FROB a b", "-ERR unknown command 'FROB', with args beginning with: 'a' 'b' "},
         {"HELLO 4", "-NOPROTO unsupported protocol version"},
+        {"CLIENT SETNAME 0123456789012345678901234567890123456789012345678901234567890123",
+         "-ERR Client names have up to 63 bytes"},
+        {"CLIENT SETNAME a\nb", "-ERR Client names cannot contain spaces, newlines or special characters."},
+        {"SCAN 0 COUNT 0", "-ERR syntax error"},
         {"SCAN x", "-ERR invalid cursor"},
         {"SCAN 77", "-ERR invalid cursor: node n1 does not remember this one (any more): begin again with 0"},
         {"PING", "+PONG"}, /* and the connection goes on */
@@ -408,10 +413,14 @@ END_TEST
 START_TEST(a_connection_says_how_old_and_how_idle_it_is)
 {
     struct guest other;
+    struct guest silent;
     ASK("PING");
     hall_pass(&hall, 60000);
     guest_call(&other, &hall);
+    guest_call(&silent, &hall); /* nobody knows what it speaks */
     const char *list = guest_ask(&other, "CLIENT LIST");
+    ck_assert_msg(strstr(list, "id=0 ") == NULL, "%s", list);
+    guest_fini(&silent);
     ck_assert_msg(strstr(list, " age=60 idle=60 ") != NULL, "%s", list);
     ck_assert_msg(strstr(list, " age=0 idle=0 ") != NULL, "%s", list);
     guest_fini(&other);
@@ -576,6 +585,7 @@ START_TEST(without_a_quorum_writes_are_refused_and_readonly_goes_on)
                      "cluster_state:fail cluster_slots_assigned:16384 cluster_slots_ok:16384 "
                      "cluster_slots_pfail:0 cluster_slots_fail:0 cluster_known_nodes:4 "
                      "cluster_size:1 cluster_current_epoch:1 cluster_my_epoch:1 ");
+    ck_assert_msg(strncmp(ASK("MGET a b"), "-CLUSTERDOWN ", 13) == 0, "%s", guest.text);
 }
 END_TEST
 
@@ -606,6 +616,9 @@ START_TEST(over_the_memory_limit_it_is_oom_and_deletes_go_on)
     ck_assert_msg(strncmp(ASK("MSET d 1 {d}e 2 {d}f 3"), "-OOM ", 5) == 0, "%s", guest.text);
     ck_assert_str_eq(ASK("DEL a b"), ":2");
     ck_assert_str_eq(ASK_AT_ONCE("GET c", "DEL c", "DEL c", "DEL c"), "$1 1 :1 :0 :0");
+    guest_send_text(&guest, "GET c\nDEL c\nSET c 1\nDEL c\n"); /* the writes would be one entry */
+    ck_assert_msg(strncmp(guest_hear(&guest), "$-1 :0 -OOM ", 12) == 0, "%s", guest.text);
+    ck_assert_str_eq(strrchr(guest.text, ' '), " :0");
 }
 END_TEST
 
@@ -618,6 +631,11 @@ START_TEST(an_mset_that_only_some_shards_have_room_for_is_to_be_tried_again)
     router_set_limits(w->hosts[full].router, &(struct router_limits){.memory = 1});
     const char *heard = ASK("MSET a 2 b 2 c 2 d 2 e 2 f 2 g 2 h 2 i 2 j 2 k 2 l 2");
     ck_assert_str_eq(heard, "-TRYAGAIN some of the keys were changed, others not: limit reached");
+    char command[64];
+    char key[16];
+    uint32_t shard = world_leader(w, 1) == full ? 1 : 2;
+    snprintf(command, sizeof command, "MSET a 3 b 3 c 3 d 3 e 3 f 3 %s 3", key_in(w, shard, key));
+    ck_assert_msg(strncmp(ASK(command), "-TRYAGAIN ", 10) == 0, "%s", guest.text); /* the last has no room */
 }
 END_TEST
 
@@ -712,6 +730,7 @@ START_TEST(a_client_that_goes_leaves_nothing_behind)
             guest_command(&other, "INCR n");
             guest_command(&other, "APPEND a x");
             guest_command(&other, "GET n");
+            guest_command(&other, "INCR m"); /* these go as one */
         }
         guest_command(&other, "MSET a 1 b 2");
         guest_command(&other, "PING");
@@ -720,6 +739,7 @@ START_TEST(a_client_that_goes_leaves_nothing_behind)
         other.stream = NULL;
         guest_hear(&guest); /* all is over; the sanitizer looks for what was left */
         guest_fini(&other);
+        ck_assert_uint_eq(hall.door->resp.keys.n, 0);
     }
     ck_assert_str_eq(ASK("PING"), "+PONG");
 }

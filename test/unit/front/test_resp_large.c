@@ -121,6 +121,127 @@ START_TEST(values_beyond_one_answer_of_the_store_come_in_order)
 }
 END_TEST
 
+START_TEST(values_that_leave_in_pieces_wait_for_the_answers_before_them)
+{
+    put_large('a');
+    put_large('b');
+    guest_send_text(&guest, "APPEND c x\r\nMGET a b\r\nPING\r\n");
+    guest.stream->ops->pause(guest.stream, true);
+    hall_pass(&hall, 200);
+    guest.stream->ops->pause(guest.stream, false);
+    hall_pass(&hall, 500);
+    ck_assert(slice_has_prefix(buf_slice(&guest.heard), slice_str(":1\r\n*2\r\n")));
+    ck_assert_uint_eq(check_large(check_large(8, 'a'), 'b') + strlen("+PONG\r\n"), guest.heard.len);
+}
+END_TEST
+
+START_TEST(a_write_of_very_many_keys_waits_for_the_reads_before_it)
+{
+    struct buf text = {0};
+    put_large('a');
+    buf_put_text(&text, "MGET a a a a a a a a a a a a\r\nDEL a");
+    for (unsigned i = 0; i < ORDER_KEYS_MAX; i++) {
+        buf_printf(&text, " {a}%u", i);
+    }
+    buf_put_text(&text, "\r\n");
+    guest_send(&guest, buf_slice(&text));
+    buf_fini(&text);
+    guest.stream->ops->pause(guest.stream, true);
+    hall_pass(&hall, 200);
+    guest.stream->ops->pause(guest.stream, false);
+    hear_all();
+    ck_assert_uint_gt(guest.heard.len, 12 * LARGE);
+}
+END_TEST
+
+START_TEST(writes_to_one_key_that_are_too_long_together_are_done_one_by_one)
+{
+    struct buf text = {0};
+    buf_printf(&text, "SET a 1\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$%u\r\n", VALUE_BYTES_MAX);
+    memset(buf_extend(&text, VALUE_BYTES_MAX), 'a', VALUE_BYTES_MAX);
+    buf_put_text(&text, "\r\nSET a 5\r\nINCR a\r\nGET a\r\n");
+    guest.at_door->events->on_data(guest.at_door, buf_slice(&text));
+    buf_fini(&text);
+    ck_assert_str_eq(guest_hear(&guest), "+OK +OK +OK :6 $1 6");
+}
+END_TEST
+
+/* Each answer is there at once, and waits for that to the write before it. */
+START_TEST(who_does_not_read_is_not_read_and_goes_on_when_he_does)
+{
+    enum { ECHOES = 2 * CONN_OUTPUT_BYTES_MAX / LARGE };
+    const struct conn *c = guest.at_door->owner;
+    struct buf text = {0};
+    buf_printf(&text, "SET a 1\r\n*2\r\n$4\r\nECHO\r\n$%u\r\n", LARGE);
+    memset(buf_extend(&text, LARGE), 'e', LARGE);
+    buf_put_text(&text, "\r\n");
+    guest.stream->ops->pause(guest.stream, true);
+    for (unsigned i = 0; i < ECHOES; i++) {
+        guest_send(&guest, buf_slice(&text));
+    }
+    buf_fini(&text);
+    hall_pass(&hall, 1000);
+    ck_assert_uint_lt(c->in.len + c->waiting_bytes + door_unsent(c), CONN_OUTPUT_BYTES_MAX + 3 * LARGE);
+    guest.stream->ops->pause(guest.stream, false);
+    hall_pass(&hall, 1000);
+    ck_assert_uint_eq(guest.heard.len, ECHOES * (LARGE + strlen("+OK\r\n$900000\r\n\r\n")));
+}
+END_TEST
+
+/* A pipeline without end, cut where the network likes. */
+START_TEST(who_is_always_in_the_middle_of_another_request_is_not_slow)
+{
+    guest_send_text(&guest, "PI");
+    for (unsigned i = 0; i < 4; i++) {
+        hall_pass(&hall, 100);
+        hall.world->now_ms += CONN_MESSAGE_MS / 2;
+        hall_pass(&hall, 1);
+        guest_send_text(&guest, "NG\r\nPI");
+    }
+    ck_assert_str_eq(guest_hear(&guest), "+PONG +PONG +PONG +PONG");
+}
+END_TEST
+
+/* Ask for a page, and count its keys. Returns the cursor. */
+static unsigned long scan_page(unsigned long cursor, struct slice pattern, unsigned *found)
+{
+    char number[24];
+    snprintf(number, sizeof number, "%lu", cursor);
+    const struct slice words[] = {slice_str("SCAN"), slice_str(number),  slice_str("MATCH"),
+                                  pattern,           slice_str("COUNT"), slice_str("100")};
+    guest_command_words(&guest, 6, words);
+    const char *at = guest_hear(&guest);
+    ck_assert_msg(sscanf(at, "*2 $%*u %lu", &cursor) == 1, "%s", at);
+    for (at = strstr(at, "key"); at != NULL; at = strstr(at + 1, "key")) {
+        ++*found;
+    }
+    return cursor;
+}
+
+START_TEST(a_pattern_that_is_much_work_makes_pages_short_and_leaves_no_key_out)
+{
+    enum { KEYS = 20, CLASS = 10000 };
+    struct buf text = {0};
+    unsigned found = 0;
+    for (unsigned i = 0; i < KEYS; i++) {
+        buf_printf(&text, "SET key%08u! v\r\n", i);
+    }
+    guest_send(&guest, buf_slice(&text));
+    guest_hear(&guest);
+    buf_reset(&text);
+    buf_put_text(&text, "*[");
+    memset(buf_extend(&text, CLASS), 'z', CLASS);
+    buf_put_text(&text, "!]");
+    unsigned long cursor = scan_page(0, buf_slice(&text), &found);
+    ck_assert_uint_lt(found, KEYS);
+    while (cursor != 0) {
+        cursor = scan_page(cursor, buf_slice(&text), &found);
+    }
+    ck_assert_uint_eq(found, KEYS);
+    buf_fini(&text);
+}
+END_TEST
+
 START_TEST(answers_that_have_no_room_are_made_when_there_is_some)
 {
     put_large('a');
@@ -194,6 +315,7 @@ START_TEST(a_whole_command_that_waits_for_a_slow_reader_is_no_slow_message)
     guest.stream->ops->pause(guest.stream, false);
     hear_all();
     ck_assert_ptr_nonnull(guest.stream);
+    ck_assert_uint_gt(guest.heard.len, 14 * LARGE);
     ck_assert(slice_eq(slice_of(guest.heard.data + guest.heard.len - 5, 5), slice_str("+OK\r\n")));
 }
 END_TEST
@@ -389,6 +511,12 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, many_keys_under_way_have_buckets_enough_and_keep_their_order);
     tcase_add_test(t, a_connection_at_rest_keeps_no_room_for_long_requests);
     tcase_add_test(t, values_beyond_one_answer_of_the_store_come_in_order);
+    tcase_add_test(t, values_that_leave_in_pieces_wait_for_the_answers_before_them);
+    tcase_add_test(t, a_write_of_very_many_keys_waits_for_the_reads_before_it);
+    tcase_add_test(t, writes_to_one_key_that_are_too_long_together_are_done_one_by_one);
+    tcase_add_test(t, who_does_not_read_is_not_read_and_goes_on_when_he_does);
+    tcase_add_test(t, who_is_always_in_the_middle_of_another_request_is_not_slow);
+    tcase_add_test(t, a_pattern_that_is_much_work_makes_pages_short_and_leaves_no_key_out);
     tcase_add_test(t, answers_that_have_no_room_are_made_when_there_is_some);
     tcase_add_test(t, who_sends_nothing_more_and_reads_late_hears_everything);
     tcase_add_test(t, a_whole_command_that_waits_for_a_slow_reader_is_no_slow_message);

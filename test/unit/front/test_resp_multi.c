@@ -223,6 +223,8 @@ START_TEST(what_is_out_of_place_is_told_and_changes_nothing)
         ASK("MULTI\nSET {t}a 1\nMULTI\nWATCH {t}a\nEXEC"),
         "+OK +QUEUED -ERR MULTI calls can not be nested -ERR WATCH inside MULTI is not allowed *1 +OK");
     ck_assert_str_eq(ASK("MULTI\nSET {t}a 2\nDISCARD\nGET {t}a"), "+OK +QUEUED +OK $1 1");
+    ASK("NOTHING"); /* before MULTI */
+    ck_assert_str_eq(ASK("MULTI\nGET {t}a\nEXEC"), "+OK +QUEUED *1 $1 1");
     ck_assert_str_eq(ASK("MULTI\nSET {t}a 2\nQUIT\nGET {t}a"), "+OK +QUEUED +OK");
     ck_assert_ptr_null(guest.stream);
 }
@@ -301,6 +303,32 @@ START_TEST(a_watched_key_that_changed_leaves_all_undone)
 }
 END_TEST
 
+START_TEST(to_read_keys_that_have_not_changed_undoes_nothing)
+{
+    ASK("SET {t}a 1\nSET {t}b 2\nSET {t}c 3\nWATCH {t}a {t}b");
+    ck_assert_str_eq(ASK("GET {t}a\nGET {t}c\nMGET {t}b {t}c\nMULTI\nSET {t}a 4\nEXEC"),
+                     "$1 1 $1 3 *2 $1 2 $1 3 +OK +QUEUED *1 +OK");
+}
+END_TEST
+
+START_TEST(a_watch_that_is_refused_leaves_what_was_watched_as_it_was)
+{
+    struct buf many = {0};
+    buf_put_text(&many, "WATCH");
+    for (unsigned i = 0; i < TXN_COMPARES_MAX; i++) {
+        buf_printf(&many, " {t}%u", i);
+    }
+    buf_put_text(&many, "\n");
+    ASK("WATCH {t}k");
+    ck_assert_str_eq(ask_lines(&guest, buf_text(&many)), "-ERR up to 128 keys can be watched");
+    ck_assert_str_eq(ASK("SET {t}0 1\nMULTI\nGET {t}0\nEXEC"), "+OK +OK +QUEUED *1 $1 1");
+    ASK("WATCH {t}k");
+    ask_lines(&guest, buf_text(&many));
+    ck_assert_str_eq(ASK("SET {t}k 1\nMULTI\nGET {t}0\nEXEC"), "+OK +OK +QUEUED *-1");
+    buf_fini(&many);
+}
+END_TEST
+
 START_TEST(what_the_same_client_does_counts_too)
 {
     ck_assert_str_eq(ASK("WATCH {t}k\nSET {t}k 1\nMULTI\nGET {t}k\nEXEC"), "+OK +OK +OK +QUEUED *-1");
@@ -326,9 +354,10 @@ START_TEST(a_missing_key_that_was_seen_in_between_has_changed)
     static const char *const reads[] = {"GET {t}k\n", "MGET {t}more {t}k\n", "EXISTS {t}k\n",
                                         "STRLEN {t}k\n"};
     for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++) {
-        ASK("WATCH {t}k");
+        ASK("SET {t}same 1\nWATCH {t}k {t}same");
         ask_lines(&other, "SET {t}k 1\n");
         ask_lines(&guest, reads[i]);
+        ASK("GET {t}same");
         ask_lines(&other, "DEL {t}k\n");
         ck_assert_str_eq(ASK("MULTI\nSET {t}done 1\nEXEC\nGET {t}done"), "+OK +QUEUED *-1 $-1");
     }
@@ -392,6 +421,15 @@ START_TEST(two_who_count_with_watch_lose_nothing)
     int len = snprintf(want, sizeof want, "%u", tried - lost);
     snprintf(want, sizeof want, "$%d %u", len, tried - lost);
     ck_assert_str_eq(ASK("GET {t}n"), want);
+}
+END_TEST
+
+START_TEST(a_key_that_cannot_be_read_is_not_watched_as_a_missing_one)
+{
+    world_kill(hall.world, 3, false);
+    world_kill(hall.world, 4, false); /* some shards have a majority still */
+    hall_pass(&hall, 3000);
+    ck_assert_msg(strncmp(ASK("WATCH a b c d e f g h"), "-CLUSTERDOWN ", 13) == 0, "%s", guest.text);
 }
 END_TEST
 
@@ -603,12 +641,15 @@ Suite *resp_multi_suite(void)
     tcase_add_test(t, a_long_one_may_set_and_expire_each_key);
     tcase_add_test(t, keys_of_several_shards_are_refused_with_what_helps);
     tcase_add_test(t, a_watched_key_that_changed_leaves_all_undone);
+    tcase_add_test(t, to_read_keys_that_have_not_changed_undoes_nothing);
+    tcase_add_test(t, a_watch_that_is_refused_leaves_what_was_watched_as_it_was);
     tcase_add_test(t, what_the_same_client_does_counts_too);
     tcase_add_test(t, who_forgets_what_he_watches_is_not_held_to_it);
     tcase_add_test(t, a_missing_key_that_was_seen_in_between_has_changed);
     tcase_add_test(t, what_is_seen_on_the_way_to_exec_counts);
     tcase_add_test(t, version_3_has_a_null_for_what_was_not_done);
     tcase_add_test(t, two_who_count_with_watch_lose_nothing);
+    tcase_add_test(t, a_key_that_cannot_be_read_is_not_watched_as_a_missing_one);
     tcase_add_test(t, without_a_quorum_nothing_is_watched_or_done);
     tcase_add_test(t, a_command_that_a_transaction_cannot_have_whole_is_not_in_it);
     tcase_add_test(t, whether_keys_are_there_can_be_asked_beside_many_writes);
