@@ -19,7 +19,6 @@ void *door_new_ask(struct conn *c, size_t size, struct slice request)
     uint8_t *copy = (uint8_t *)ask + size;
     memset(ask, 0, size);
     memcpy(copy, request.data, request.len);
-    ask->call.message_bytes = request.len;
     ask->conn = c;
     ask->copy = slice_of(copy, request.len);
     ask->room = copy;
@@ -91,6 +90,7 @@ void ask_go(struct ask *ask)
     }
     ask->state = ASK_SENT;
     ask->conn->parked_bytes -= ask->copy.len;
+    ask->call.message_bytes = ask->copy.len + ask->body.len;
     ask->call.cb = conn_on_reply;
     ask->call.proto = ask->conn->protocol->proto;
     router_submit(ask->conn->door->router, &ask->call);

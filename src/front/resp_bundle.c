@@ -110,6 +110,7 @@ void bundle_send(struct resp_ask *const *asks, uint32_t n)
         ask_ride(&asks[i]->ask);
     }
     b->call.request = (struct request){.op = OP_TXN, .value = buf_slice(&b->body)};
+    b->call.message_bytes = b->body.len;
     b->call.cb = bundle_on_reply;
     b->call.proto = PROTO_RESP;
     router_submit(asks[0]->ask.conn->door->router, &b->call);

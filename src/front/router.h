@@ -40,7 +40,7 @@ struct router_call {
     struct request request; /* in: what it points to is kept alive until cb */
     router_cb cb;           /* in */
     enum proto proto;       /* in: of the door it came through, for the metrics */
-    size_t message_bytes;   /* in: of the copy that is kept of it; 0: that has a bound elsewhere */
+    size_t message_bytes;   /* in: of what is kept of it and for it; 0: that has a bound elsewhere */
     bool wants_leaders;     /* in: a status waits for a shard's leader as long as a read would */
 
     /* private */

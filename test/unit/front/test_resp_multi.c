@@ -1,6 +1,7 @@
 /* test_resp_multi.c - transactions of Redis clients, at the door of one node of a simulated cluster. */
 #include "base/mem.h"
 #include "front/door_internal.h"
+#include "front/router_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/guest.h"
 #include "unit/front/suites.h"
@@ -467,6 +468,24 @@ START_TEST(what_exec_keeps_until_its_answer_counts)
         hall_pass(&hall, 1);
     }
     ck_assert_uint_gt(c->inflight_bytes, 50000);
+    ck_assert_uint_gt(hall.door->router->message_bytes, 50000); /* also when its client is gone */
+    buf_fini(&lines);
+}
+END_TEST
+
+START_TEST(so_does_what_is_made_of_other_commands)
+{
+    struct buf lines = {0};
+    for (unsigned i = 0; i < 4; i++) {
+        buf_put_text(&lines, _i == 0 ? "SET k " : "APPEND k "); /* a bundle; a value that grows */
+        memset(buf_extend(&lines, 10000), 'v', 10000);
+        buf_put_u8(&lines, '\n');
+    }
+    guest_send(&guest, buf_slice(&lines));
+    for (unsigned ms = 0; hall.door->router->message_bytes < 20000; ms++) {
+        ck_assert_uint_lt(ms, 1000);
+        hall_pass(&hall, 1);
+    }
     buf_fini(&lines);
 }
 END_TEST
@@ -633,6 +652,7 @@ Suite *resp_multi_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_loop_test(t, each_command_is_answered_as_if_it_were_alone, 0, 4);
     tcase_add_test(t, what_exec_keeps_until_its_answer_counts);
+    tcase_add_loop_test(t, so_does_what_is_made_of_other_commands, 0, 2);
     tcase_add_test(t, a_transaction_has_its_place_in_a_pipeline);
     tcase_add_test(t, nobody_sees_a_part_of_it);
     tcase_add_test(t, what_cannot_be_queued_is_told_and_nothing_is_done);
