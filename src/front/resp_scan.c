@@ -144,14 +144,15 @@ enum told resp_scan_tell(struct resp_ask *a, const struct reply *reply, const st
     scan_match(&found, page, terms.pattern, out->version);
     if (found.is_stuck) {
         resp_fail(out, "this pattern takes too long to match");
-    } else {
-        if (found.next.len > 0) {
-            cursor = cursors_move(&d->resp.cursors, a->number, found.next, resp_now_ms(d));
-        } else {
-            cursors_end(&d->resp.cursors, a->number);
-        }
-        scan_put_page(out, cursor, &found.keys, found.n);
+        buf_fini(&found.keys);
+        return TOLD;
     }
+    if (found.next.len > 0) {
+        cursor = cursors_move(&d->resp.cursors, a->number, found.next, resp_now_ms(d));
+    } else {
+        cursors_end(&d->resp.cursors, a->number);
+    }
+    scan_put_page(out, cursor, &found.keys, found.n);
     if (!buf_ok(&found.keys) || (cursor == 0 && found.next.len > 0)) {
         out->to->failed = true; /* keys would be missing: the connection ends */
     }

@@ -238,6 +238,12 @@ START_TEST(a_pattern_that_is_much_work_makes_pages_short_and_leaves_no_key_out)
         cursor = scan_page(cursor, buf_slice(&text), &found);
     }
     ck_assert_uint_eq(found, KEYS);
+    char command[256];
+    snprintf(command, sizeof command, "SET a%0200d v", 0); /* too much by itself: no page could get past it */
+    guest_ask(&guest, command);
+    const struct slice words[] = {slice_str("SCAN"), slice_str("0"), slice_str("MATCH"), buf_slice(&text)};
+    guest_command_words(&guest, 4, words);
+    ck_assert_str_eq(guest_hear(&guest), "-ERR this pattern takes too long to match");
     buf_fini(&text);
 }
 END_TEST
