@@ -11,8 +11,8 @@
 
 /* What more than one of would leave open which counts. */
 static const char *const http_head_single[] = {
-    "Host",          "Content-Length", "Transfer-Encoding", "Content-Type",    "Origin",
-    "Authorization", "If-Match",       "If-None-Match",     "Idempotency-Key", "X-DKV-Session",
+    "Host",          "Content-Length", "Transfer-Encoding", "Content-Encoding", "Content-Type",  "Origin",
+    "Authorization", "If-Match",       "If-None-Match",     "Idempotency-Key",  "X-DKV-Session",
 };
 #define HTTP_HEAD_SINGLES (sizeof http_head_single / sizeof http_head_single[0])
 
@@ -105,7 +105,7 @@ static const char *http_head_judge_length(const struct web_head *head, unsigned 
     if (http_head_get(head, "Content-Length", &value)) {
         return "a body cannot have both Content-Length and Transfer-Encoding";
     }
-    if (!http_head_get(head, "Transfer-Encoding", &value) || !text_is(value, "chunked")) {
+    if (!text_is(value, "chunked")) {
         *status = 501;
         return "the only Transfer-Encoding is chunked";
     }
@@ -157,7 +157,7 @@ static bool http_head_is_same_origin(struct slice origin, struct slice host)
     for (size_t i = 0; i + 3 <= origin.len; i++) {
         if (memcmp(origin.data + i, "://", 3) == 0) {
             struct slice authority = slice_of(origin.data + i + 3, origin.len - i - 3);
-            return authority.len == host.len &&
+            return host.len > 0 && authority.len == host.len &&
                    strncasecmp((const char *)authority.data, (const char *)host.data, host.len) == 0;
         }
     }

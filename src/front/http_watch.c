@@ -25,13 +25,18 @@
 
 /* ---- writing ------------------------------------------------------------------------------------------ */
 
+static void http_put_id(struct slice cursor, struct buf *out)
+{
+    buf_put_text(out, "id: ");
+    token_format(cursor, out);
+    buf_put_u8(out, '\n');
+}
+
 static void http_put_cursor(const struct token *cursor, struct buf *out)
 {
     struct buf bytes = {0};
     token_encode(cursor, &bytes);
-    buf_put_text(out, "id: ");
-    token_format(buf_slice(&bytes), out);
-    buf_put_u8(out, '\n');
+    http_put_id(buf_slice(&bytes), out);
     buf_fini(&bytes);
 }
 
@@ -103,20 +108,15 @@ static void http_put_events(struct http_call *c, const struct reply *reply, stru
     if (err == DKV_OK && reply->err == DKV_OK) {
         err = watched_each(doc, reply->value, http_put_event, &events);
     }
-    struct token place = {0};
-    if (err == DKV_OK) {
-        err = token_decode(reply->token, &place);
-    }
     buf_put(out, buf_slice(&events.out));
     /* Shards that are not in any event have moved on, too. */
-    http_put_cursor(&place, out);
+    http_put_id(reply->token, out);
     if (reply->err == DKV_COMPACTED) {
         http_put_trouble("compacted", reply, out);
     } else {
         buf_put_u8(out, '\n');
     }
     ensure(err == DKV_OK || err == DKV_NO_MEMORY); /* the router made it */
-    token_fini(&place);
     token_fini(&events.cursor);
     buf_fini(&events.out);
     pack_doc_free(doc);
@@ -144,6 +144,7 @@ static void http_on_events(struct http_call *c, const struct reply *reply)
         buf_reset(&c->token);
         buf_put(&c->token, reply->token);
     } else {
+        http_put_id(buf_slice(&c->token), &out); /* a stream whose first event has none takes it away */
         http_put_trouble("failed", reply, &out);
     }
     c->web->ops->put(c->web, &out);

@@ -62,6 +62,7 @@ static const struct {
     {"PUT /\n" HOST "Transfer-Encoding: chunked\nTransfer-Encoding: chunked\n", 400},
     {"PUT /\n" HOST "Transfer-Encoding: gzip, chunked\n", 501},
     {"PUT /\n" HOST "Transfer-Encoding: identity\n", 501},
+    {"PUT /\n" HOST "Content-Encoding: identity\nContent-Encoding: gzip\n", 400},
     {"PUT /\n" HOST "Idempotency-Key: 1\nIdempotency-Key: 2\n", 400},
     {"PUT /\n" HOST "If-Match: \"1\"\nIf-Match: \"2\"\n", 400},
     {"GET /\n" HOST "Accept: a\nAccept: b\n", 0},

@@ -168,6 +168,9 @@ START_TEST(a_browser_that_comes_back_at_a_bad_moment_gets_200)
     ck_assert_uint_eq(a.status, 200);
     ck_assert_str_eq(events(&a), "failed ");
     ck_assert(!a.more);
+    char kept[128];
+    cursor_of(&a, 0, kept);
+    ck_assert_str_eq(kept, cursor);
     web_fini(&a);
     web_ask(w, h, "GET /v1/watch?key=k\n" HOST "\n", &a);
     ck_assert_uint_eq(a.status, 503);
