@@ -405,6 +405,16 @@ START_TEST(a_newer_snapshot_within_the_log_stands_in_for_one_that_is_gone)
 }
 END_TEST
 
+START_TEST(a_leftover_snapshot_takes_nothing_of_the_log_wherever_it_is_listed)
+{
+    put_snapshot(1, _i == 0 ? 3 : 8, 2, &one);
+    put_snapshot(1, _i == 0 ? 8 : 3, 2, &one);
+    put(1, 7, 14, 2);
+    ck_assert_int_eq(read_it(), DKV_OK);
+    expect_log(1, 2, 20, 8);
+}
+END_TEST
+
 START_TEST(of_a_log_that_does_not_follow_its_snapshot_that_is_left)
 {
     put_snapshot(1, 5, 2, &one);
@@ -630,6 +640,7 @@ Suite *found_suite(void)
     tcase_add_loop_test(c, a_lost_snapshot_is_not_needed_if_the_journal_has_all_that_it_stood_for, 0, 2);
     tcase_add_test(c, a_snapshot_beyond_the_journal_takes_the_place_of_its_log_if_it_is_whole);
     tcase_add_loop_test(c, a_newer_snapshot_within_the_log_stands_in_for_one_that_is_gone, 0, 2);
+    tcase_add_loop_test(c, a_leftover_snapshot_takes_nothing_of_the_log_wherever_it_is_listed, 0, 2);
     tcase_add_test(c, of_a_log_that_does_not_follow_its_snapshot_that_is_left);
     tcase_add_loop_test(c, entries_just_behind_a_file_without_a_mark_go_on_from_it_unless_they_are_older, 0,
                         3);
