@@ -59,6 +59,7 @@ struct fact_page {
     uint32_t next;
     uint32_t line;
     uint64_t call;
+    uint64_t ret;
     enum consistency consistency;
 };
 

@@ -86,6 +86,7 @@ static dkv_err rules_index(struct rules *r)
         r->begin[facts_get(r->facts, r->writes[i])->key + 1]++;
     }
     for (uint32_t k = 0; k < keys; k++) {
+        r->may_go[k] = HISTORY_NEVER;
         r->begin[k + 1] += r->begin[k];
     }
     for (uint32_t i = r->write_count; i-- > 0;) {
@@ -97,7 +98,7 @@ static dkv_err rules_index(struct rules *r)
         const struct fact *f = facts_get(r->facts, i);
         bool gone = f->kind == FACT_LOST || (f->kind == FACT_WRITE && f->lease != 0) ||
                     (f->kind == FACT_WRITE && f->id == 0 && f->value.kind == MODEL_MISSING);
-        r->may_go[f->key] = r->may_go[f->key] || gone;
+        r->may_go[f->key] = gone && f->call < r->may_go[f->key] ? f->call : r->may_go[f->key];
     }
     return DKV_OK;
 }
@@ -108,7 +109,8 @@ const uint32_t *rules_writes(const struct rules *r, uint32_t key, uint32_t *n)
     return r->writes + r->begin[key];
 }
 
-const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_t limit)
+/* How many of them have an id of at most limit. */
+static uint32_t rules_writes_up_to(const struct rules *r, uint32_t key, uint64_t limit)
 {
     uint32_t n;
     const uint32_t *writes = rules_writes(r, key, &n);
@@ -122,7 +124,13 @@ const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_
             high = middle;
         }
     }
-    return low == 0 ? NULL : facts_get(r->facts, writes[low - 1]);
+    return low;
+}
+
+const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_t limit)
+{
+    uint32_t n = rules_writes_up_to(r, key, limit);
+    return n == 0 ? NULL : facts_get(r->facts, r->writes[r->begin[key] + n - 1]);
 }
 
 const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64_t moment)
@@ -140,17 +148,14 @@ const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64
     return low == r->begin[key] ? NULL : facts_get(r->facts, r->writes[low - 1]);
 }
 
-bool rules_may_be_gone(const struct rules *r, uint32_t key, uint64_t id)
+bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t moment)
 {
     uint32_t n;
-    const uint32_t *writes = rules_writes(r, key, &n);
-    bool gone = r->may_go[key];
-    while (n-- > 0 && !gone) {
-        const struct fact *write = facts_get(r->facts, writes[n]);
-        if (write->id <= id) {
-            return false;
-        }
-        gone = write->value.kind == MODEL_MISSING;
+    const uint32_t *writes = rules_writes(r, write->key, &n);
+    bool gone = r->may_go[write->key] <= moment;
+    for (uint32_t i = rules_writes_up_to(r, write->key, write->id); i < n && !gone; i++) {
+        const struct fact *later = facts_get(r->facts, writes[i]);
+        gone = later->value.kind == MODEL_MISSING && later->call <= moment;
     }
     return gone;
 }

@@ -41,7 +41,7 @@ struct rules {
     uint32_t write_count;
     uint32_t *begin;   /* of each key's in writes, and the end */
     uint64_t *soonest; /* beside writes: the earliest return of that one and the later ones of its key */
-    bool *may_go;      /* by key: it may have gone without a trace (unknown delete, time to live) */
+    uint64_t *may_go;  /* by key: from when on it may go without a trace (unknown delete, time to live) */
 };
 
 /* Look at all facts of a history, which must be ok and stay as it is. DKV_NO_MEMORY: it says nothing. Finish

@@ -20,9 +20,9 @@ const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_
 /* The last of them that was acknowledged before that moment; NULL: there is none. */
 const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64_t moment);
 
-/* May the key have gone after its change of that id? By a delete that was acknowledged, or without a trace.
- */
-bool rules_may_be_gone(const struct rules *r, uint32_t key, uint64_t id);
+/* May the key have gone after that write, and by that moment? By a delete that was acknowledged, or without a
+ * trace; but by nothing that was only called later. */
+bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t moment);
 
 /* Sort handles of facts; compare gets the facts. */
 typedef int (*rules_order_fn)(const struct fact *a, const struct fact *b);

@@ -45,7 +45,7 @@ static bool page_has(const struct page_look *l, const struct fact *write)
     if (item != NULL && item->id != 0) {
         return item->id >= write->id;
     }
-    return write->value.kind == MODEL_MISSING || rules_may_be_gone(r, write->key, write->id);
+    return write->value.kind == MODEL_MISSING || rules_may_be_gone(r, write, l->page->ret);
 }
 
 static void page_check_key(struct page_look *l, uint32_t key)

@@ -141,7 +141,7 @@ static bool rules_is_older(const struct rules *r, const struct fact *read, const
         return read->id < write->id;
     }
     return read->value.kind == MODEL_MISSING && write->value.kind != MODEL_MISSING &&
-           !rules_may_be_gone(r, read->key, write->id);
+           !rules_may_be_gone(r, write, read->ret);
 }
 
 static void rules_check_session_read(struct rules *r, const struct fact *f)

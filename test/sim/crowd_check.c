@@ -93,6 +93,7 @@ void crowd_note_call(struct crowd *c, struct operation *o)
 {
     char name[KEY_NAME_MAX];
     o->called = ++c->events;
+    o->called_ms = c->sim->world->now_ms;
     if (o->consistency == READ_LINEARIZABLE) {
         struct model_op op = crowd_model(c, o);
         snprintf(name, sizeof name, "c%u", o->client);

@@ -30,6 +30,7 @@ struct operation {
     uint32_t handle; /* in the history, of which only linearizable reads are part */
     uint64_t called; /* counts calls and answers: the order of events */
     uint64_t ended;
+    uint64_t called_ms; /* of its first copy */
 };
 
 /* One copy of a request, at one node. */

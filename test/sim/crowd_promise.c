@@ -120,7 +120,7 @@ void crowd_note_promise(struct crowd *c, struct client *client, const struct att
         .version = reply->version,
         .index = reply->index,
         .bound = !write && reply->has_bound ? reply->stale_ms : HISTORY_NEVER,
-        .call = write ? a->sent_ms : crowd_made_ms(c, a, reply),
+        .call = write ? o->called_ms : crowd_made_ms(c, a, reply),
         .ret = c->sim->world->now_ms,
         .value = crowd_fact_value(c, o, reply),
     };
@@ -139,7 +139,7 @@ void crowd_note_lost(struct crowd *c, const struct operation *o)
         .token = FACTS_NONE,
         .fence = FACTS_NONE,
         .bound = HISTORY_NEVER,
-        .call = c->sim->world->now_ms,
+        .call = o->called_ms,
         .ret = c->sim->world->now_ms,
         .value = model_missing(),
     };
