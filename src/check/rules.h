@@ -1,7 +1,7 @@
 /* rules.h - do the facts of a history (check/facts.h) agree with each other and with what was promised?
  *
  *   id       one id of a key names one value, one version, one shard
- *   value    text that is read of a key is what one of its writes put, or may have
+ *   value    text that is read of a key is what one of its writes put, or may have; none put it twice
  *   session  a session read is not older than its token; an answered token covers what was sent and seen
  *   causal   whoever read a value gets a token that covers what the value's writer had seen
  *   bound    a read said to be at most so old misses nothing acknowledged before that

@@ -79,6 +79,52 @@ static int rules_by_pair(const void *a, const void *b)
     return rules_cmp(*(const uint64_t *)a, *(const uint64_t *)b);
 }
 
+static int rules_by_text_and_id(const struct fact *a, const struct fact *b)
+{
+    int order = rules_cmp(a->key, b->key);
+    order = order != 0 ? order : model_cmp(a->value, b->value);
+    return order != 0 ? order : rules_cmp(a->id, b->id);
+}
+
+/* Each id under which a text was seen needs a write of its own. put: the pairs of all n writes, sorted. */
+static dkv_err rules_check_copies(struct rules *r, const uint64_t *put, size_t n)
+{
+    uint32_t count;
+    uint32_t *all =
+        rules_select(r, BIT(FACT_WRITE) | BIT(FACT_READ) | BIT(FACT_ITEM) | BIT(FACT_EVENT), &count);
+    if (all == NULL) {
+        return DKV_NO_MEMORY;
+    }
+    rules_sort(r, all, count, rules_by_text_and_id);
+    const struct fact *last = NULL; /* that took a write; those before at are taken or passed over */
+    size_t at = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct fact *f = facts_get(r->facts, all[i]);
+        if (f->value.kind != MODEL_TEXT || f->id == 0 ||
+            (last != NULL && rules_by_text_and_id(last, f) == 0)) {
+            continue;
+        }
+        uint64_t pair = rules_pair(f->key, f->value);
+        while (at < n && put[at] < pair) {
+            at++;
+        }
+        if (at < n && put[at] == pair) {
+            last = f;
+            at++;
+            continue;
+        }
+        bool again = last != NULL && rules_pair(last->key, last->value) == pair;
+        struct buf *out = again ? rules_break(r, "value", last->line, f->line) : NULL;
+        if (out != NULL) {
+            buf_put_text(out, "one write of ");
+            rules_put_key(r, f->key, out);
+            buf_printf(out, " took effect twice, as id %" PRIu64 " and %" PRIu64, last->id, f->id);
+        }
+    }
+    mem_free(all);
+    return DKV_OK;
+}
+
 /* Not numbers, which may be sums. Nor keys of which no write is recorded: somebody else has made them. */
 dkv_err rules_check_values(struct rules *r)
 {
@@ -113,6 +159,7 @@ dkv_err rules_check_values(struct rules *r)
             buf_put_text(out, " has put the value that was read");
         }
     }
+    err = err == DKV_OK ? rules_check_copies(r, put, n) : err;
     mem_free(put);
     mem_free(written);
     return err;
