@@ -210,7 +210,7 @@ dkv_err record_read_client(struct record_reader *reader, const struct json *v, u
 
 static bool record_is_answered(const struct model_op *op)
 {
-    return op->outcome == MODEL_OK || (op->verb == MODEL_GET && op->outcome == MODEL_NOT_FOUND);
+    return op->outcome == MODEL_OK || op->outcome == MODEL_NOT_FOUND;
 }
 
 /* What the operation says beside its value: a change or a read. */
@@ -223,9 +223,9 @@ static struct fact record_fact_of(const struct record *r, uint32_t number)
                                                       [MODEL_INCR] = FACT_WRITE};
     struct fact f = record_fact_base(number);
     bool swaps = r->op.verb == MODEL_CAS || r->op.verb == MODEL_INCR;
-    f.kind = kinds[r->op.verb];
+    f.kind = r->op.outcome == MODEL_NOT_FOUND ? FACT_READ : kinds[r->op.verb];
     f.value = swaps ? r->op.b : r->op.a;
-    if (r->op.verb == MODEL_DELETE || (r->op.verb == MODEL_GET && r->op.outcome == MODEL_NOT_FOUND)) {
+    if (r->op.verb == MODEL_DELETE || r->op.outcome == MODEL_NOT_FOUND) {
         f.value = model_missing();
     }
     f.client = r->client;
@@ -260,7 +260,7 @@ static dkv_err record_add(struct record_reader *reader, struct record *r, const 
     if ((record_is_answered(&r->op) || fact.kind == FACT_LOST) && record_fact_tells(&fact)) {
         facts_add(history_facts(h), &fact);
     }
-    if (fact.kind == FACT_READ && fact.consistency != READ_LINEARIZABLE) {
+    if (r->op.verb == MODEL_GET && fact.consistency != READ_LINEARIZABLE) {
         return DKV_OK; /* it promised less than the search asks for */
     }
     uint32_t handle = history_call(h, r->client, key, &r->op, r->call);
