@@ -74,6 +74,24 @@ static void page_check_key(struct page_look *l, uint32_t key)
     }
 }
 
+/* A scan has only keys that it covers, each once, in their order. */
+static void page_check_order(const struct page_look *l)
+{
+    struct rules *r = l->rules;
+    struct slice before = {0};
+    for (uint32_t i = 0; i < l->n && l->page->prefix != FACTS_NONE; i++) {
+        uint32_t key = facts_get(r->facts, l->handles[i])->key;
+        struct slice name = history_key_name(r->history, key);
+        bool fits = page_covers(l, key) && (i == 0 || slice_cmp(before, name) < 0);
+        struct buf *out = fits ? NULL : rules_break(r, "page", l->page->line, 0);
+        if (out != NULL) {
+            rules_put_key(r, key, out);
+            buf_put_text(out, " is out of place on the page");
+        }
+        before = name;
+    }
+}
+
 static void page_check_sum(struct page_look *l, const struct fact_sum *sum)
 {
     struct rules *r = l->rules;
@@ -109,6 +127,7 @@ static void page_check(struct page_look *l)
     for (uint32_t key = 0; key < history_keys(l->rules->history); key++) {
         page_check_key(l, key);
     }
+    page_check_order(l);
     for (uint32_t i = 0; i < facts_sums(f); i++) {
         page_check_sum(l, facts_sum(f, i));
     }
