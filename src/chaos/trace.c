@@ -191,7 +191,8 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
         buf_printf(&t->key, "{%s}/under", tr->prefix);
         trace_lock_name(tr, &t->other);
         q->fence = buf_slice(&t->other);
-        q->number = t->fence;
+        /* Leases seldom end under a holder's hands: without old tokens no fence would have to hold. */
+        q->number = t->spent != 0 && rng_below(&tr->rng, 4) == 0 ? t->spent : t->fence;
         break;
     case TRACE_WATCH:
         buf_reset(&t->key);
@@ -553,6 +554,7 @@ static void trace_end_lock(struct tracer *t, uint64_t now)
         trace_set_times(line, t, now, outcome);
         trace_write(t->trace, line);
     }
+    t->spent = took ? t->spent : token;
     t->fence = took && rep->err == DKV_OK ? token : 0;
 }
 
@@ -561,7 +563,7 @@ static void trace_end_fenced(struct tracer *t, uint64_t now)
     struct json *fence = json_new_array();
     struct json *line = trace_line(t, "put", buf_slice(&t->key));
     json_add(fence, json_new_bytes(buf_slice(&t->other)));
-    json_add(fence, json_new_number(t->fence));
+    json_add(fence, json_new_number(t->call.request.number));
     json_set(line, "value", json_new_bytes(buf_slice(&t->value)));
     json_set(line, "fence", fence);
     const char *outcome = trace_outcome(t);

@@ -77,6 +77,7 @@ struct tracer {
     struct token began;   /* watch: where it begins */
     struct buf cursor;    /* watch: where it is */
     uint64_t fence;       /* 0: does not hold the lock */
+    uint64_t spent;       /* the last token it gave back; 0: none */
     int64_t delta;
     uint64_t ids[2];     /* transfer: of the accounts as read */
     int64_t balances[2]; /* as read, then as they are to be */
