@@ -55,7 +55,7 @@ enum trace_kind {
     TRACE_UNLOCK,
     TRACE_WATCH,
     TRACE_PULSE,     /* a put of its own key */
-    TRACE_BACK,      /* a last linearizable read, of a key that trace_back() chose */
+    TRACE_BACK,      /* a linearizable read of the key before, or of one that trace_back() chose */
     TRACE_WATCH_END, /* nothing is sent: what the watcher was to hear */
 };
 

@@ -32,6 +32,9 @@ static enum trace_kind trace_next_bank(struct tracer *t)
 static enum trace_kind trace_next_lock(struct tracer *t)
 {
     uint64_t dice = rng_below(&t->trace->rng, 100);
+    if (t->kind == TRACE_FENCED && t->call.reply.err != DKV_OK) {
+        return TRACE_BACK; /* nobody else reads that key: was it written all the same? */
+    }
     if (t->fence == 0) {
         return TRACE_LOCK;
     }
