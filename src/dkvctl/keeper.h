@@ -19,11 +19,11 @@
 
 #define KEEPER_PROGRAM    "/proc/self/exe"
 #define KEEPER_PATIENCE_S 5u
-#define KEEPER_KILL       SIGALRM /* to the keeper: SIGKILL for all. The kernel sends it when its parent dies */
+#define KEEPER_KILL       SIGALRM /* to the keeper, also when its parent dies: SIGKILL for all */
 #define KEEPER_PID_BYTES  16u
 
-/* The arguments of KEEPER_PROGRAM for a keeper of that program; both lists are ended by NULL. To be freed, but
- * not what it points to: argv, and parent, which is filled here. NULL: no memory. */
+/* The arguments of KEEPER_PROGRAM for a keeper of that program; both lists are ended by NULL. To be freed,
+ * but not what it points to: argv, and parent, which is filled here. NULL: no memory. */
 char **keeper_words(char **argv, char parent[KEEPER_PID_BYTES]);
 
 /* First of all in main(): be the keeper, if this process was started for that. Else it returns. */

@@ -48,7 +48,7 @@
 /* Before the second attempt, up to twice that; doubled with each one. For pre-votes in vain no further than
  * EARLY_ASK_MS: a voter that comes back is to be asked soon. */
 #define EARLY_PAUSE_MS 20u
-#define EARLY_ASK_MS   (32 * EARLY_PAUSE_MS)
+#define EARLY_ASK_MS   640u
 
 /* The leader this follower has is the dead one. Another one of the same term there never was. */
 static bool early_holds_dead(const struct core *c)

@@ -678,10 +678,11 @@ START_TEST(a_leader_that_dies_meanwhile_is_replaced_by_another_with_its_own)
     }
     restart(away);
     await_fetched(away, 1);
-    if (_i >= 4) { /* all is there, and is still being read back when the next term begins */
-        while (world->hosts[away].node->snapshots->fetch.state != FETCH_LOADING) {
-            must(world_step(world, world->now_ms + 1000));
-        }
+    bool loads = _i >= 4; /* all is there, and is still being read back when the next term begins */
+    while (loads && world->hosts[away].node->snapshots->fetch.state != FETCH_LOADING) {
+        must(world_step(world, world->now_ms + 1000));
+    }
+    if (loads) {
         world->hosts[away].jobs_ms = world->now_ms + 2000;
     }
     world_kill(world, first, true);
