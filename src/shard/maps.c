@@ -27,6 +27,7 @@ struct maps {
     struct maps_config config;
     struct map *current;
     struct buf bytes; /* current, encoded */
+    bool lacks_file;  /* there was none at the start */
 
     struct map *next;  /* to be written after writing; NULL: none */
     bool lacks_room;   /* the disk had none for a map: next waits */
@@ -120,7 +121,8 @@ static dkv_err maps_found(struct maps *m)
         return DKV_NO_MEMORY;
     }
     m->current->feature_level = m->config.former ? MAP_LEVEL_LEAST : level;
-    return m->config.former ? maps_write_first(m->config.files, m->current) : DKV_OK;
+    m->lacks_file = true;
+    return DKV_OK;
 }
 
 /* The map in the file is one of this cluster, and one this program may act upon; and what goes with it is
@@ -169,7 +171,7 @@ static void maps_explain(const struct maps *m, dkv_err err, struct buf *why)
                    m->config.level, m->config.name);
         break;
     default:
-        buf_printf(why, "cannot read or write the file %s: %s", MAPS_FILE, err_text(err));
+        buf_printf(why, "cannot read the file %s: %s", MAPS_FILE, err_text(err));
         break;
     }
 }
@@ -205,6 +207,11 @@ dkv_err maps_open(const struct maps_config *config, struct maps **out, struct bu
     m->config.first = NULL;
     *out = m;
     return DKV_OK;
+}
+
+dkv_err maps_keep_first(const struct maps *m)
+{
+    return m->lacks_file ? maps_write_first(m->config.files, m->current) : DKV_OK;
 }
 
 dkv_err maps_peek(struct disk *files, struct map **out)

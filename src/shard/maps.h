@@ -8,7 +8,7 @@
  *
  * Invariants:
  *   1. the file holds the current map, or a newer one that is about to be it;
- *   2. a new directory has the file only after its journal: so a file without a journal means that the
+ *   2. a directory has the file only after its journal is durable: so a file without a journal means that the
  *      journal was lost, and with it all that the node knew. */
 #ifndef DKV_SHARD_MAPS_H
 #define DKV_SHARD_MAPS_H
@@ -39,11 +39,13 @@ struct maps_config {
     void (*on_failure)(void *ctx, dkv_err err);
 };
 
-/* Blocks. In a used directory the file is there when this returns; in a new one the caller writes it, with
- * maps_write_first(), once the journal is durable. DKV_CORRUPT (also: the journal was lost), DKV_LOCKED (of
- * another cluster), DKV_UNSUPPORTED (of a newer program), DKV_IO, DKV_NO_SPACE, DKV_NO_MEMORY: why says it in
- * one line. */
+/* Blocks, and writes nothing. DKV_CORRUPT (also: the journal was lost), DKV_LOCKED (of another cluster),
+ * DKV_UNSUPPORTED (of a newer program), DKV_IO, DKV_NO_MEMORY: why says it in one line. */
 dkv_err maps_open(const struct maps_config *config, struct maps **out, struct buf *why) MUST_CHECK;
+
+/* Write the file if there was none; before any offer, and once the journal is durable, which one that was
+ * found need not be. Blocks. As maps_write_first(). */
+dkv_err maps_keep_first(const struct maps *m) MUST_CHECK;
 
 /* The map in the file of a directory that no dkvd uses; nothing is written. Blocks. DKV_NOT_FOUND: no such
  * file; DKV_CORRUPT, DKV_UNSUPPORTED, DKV_IO, DKV_NO_MEMORY. */

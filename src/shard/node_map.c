@@ -169,7 +169,7 @@ dkv_err node_open_map(struct node *n, struct buf *why)
 
 bool node_keep_first_map(struct node *n)
 {
-    dkv_err err = journal_is_new(n->journal) ? maps_write_first(n->config.files, node_map(n)) : DKV_OK;
+    dkv_err err = maps_keep_first(n->maps);
     if (err != DKV_OK) {
         node_on_map_failure(n, err);
     }

@@ -74,7 +74,7 @@ static void rig_init(struct rig *r)
 {
     *r = (struct rig){.disk = memdisk_new(), .jobs = memjobs_new(), .first = some_map("", 0)};
     ck_assert_int_eq(rig_open_as(r, false, MAP_FEATURE_LEVEL), DKV_OK);
-    ck_assert_int_eq(maps_write_first(memdisk_disk(r->disk), maps_current(r->maps)), DKV_OK);
+    ck_assert_int_eq(maps_keep_first(r->maps), DKV_OK);
 }
 
 static void rig_close(struct rig *r)
@@ -141,8 +141,8 @@ END_TEST
 START_TEST(a_map_without_a_journal_is_refused_but_not_written_before_there_is_one)
 {
     struct rig r = {.disk = memdisk_new(), .jobs = memjobs_new(), .first = some_map("", 0)};
-    for (unsigned starts = 0; starts < 2; starts++) { /* the first one ended before its journal was there */
-        ck_assert_int_eq(rig_open_as(&r, false, MAP_FEATURE_LEVEL), DKV_OK);
+    for (unsigned starts = 0; starts < 3; starts++) { /* the second finds a journal that is not durable */
+        ck_assert_int_eq(rig_open_as(&r, starts == 1, MAP_FEATURE_LEVEL), DKV_OK);
         rig_close(&r);
     }
     ck_assert_int_eq(maps_write_first(memdisk_disk(r.disk), r.first), DKV_OK);
@@ -156,6 +156,7 @@ START_TEST(a_used_directory_without_its_map_begins_at_the_lowest_level)
     struct rig r = {.disk = memdisk_new(), .jobs = memjobs_new(), .first = some_map("", 0)};
     ck_assert_int_eq(rig_open_as(&r, true, MAP_FEATURE_LEVEL), DKV_OK);
     ck_assert_uint_eq(maps_current(r.maps)->feature_level, MAP_LEVEL_LEAST);
+    ck_assert_int_eq(maps_keep_first(r.maps), DKV_OK);
     rig_close(&r);
     ck_assert_int_eq(rig_open_as(&r, true, MAP_FEATURE_LEVEL), DKV_OK);
     ck_assert_uint_eq(maps_current(r.maps)->feature_level, MAP_LEVEL_LEAST);
@@ -370,9 +371,12 @@ START_TEST(a_start_whose_disk_fails_is_refused_and_the_next_one_begins_anew)
     struct rig r = {.disk = memdisk_new(), .jobs = memjobs_new(), .first = some_map("", 0)};
     for (unsigned n = 0; n < 3; n++) {
         memdisk_fail_call(r.disk, n, DKV_IO);
-        ck_assert_int_eq(rig_open_as(&r, true, MAP_FEATURE_LEVEL), DKV_IO);
+        ck_assert_int_eq(rig_open_as(&r, true, MAP_FEATURE_LEVEL), DKV_OK);
+        ck_assert_int_eq(maps_keep_first(r.maps), DKV_IO);
+        rig_close(&r);
     }
     ck_assert_int_eq(rig_open_as(&r, true, MAP_FEATURE_LEVEL), DKV_OK);
+    ck_assert_int_eq(maps_keep_first(r.maps), DKV_OK);
     rig_fini(&r);
 }
 END_TEST
