@@ -5,7 +5,8 @@
  *   session  a session read is not older than its token; an answered token covers what was sent and seen
  *   causal   whoever read a value gets a token that covers what the value's writer had seen
  *   bound    a read said to be at most so old misses nothing acknowledged before that
- *   page     what a scan or mget says of one shard is of one moment; a linearizable one misses nothing;
+ *   page     what a scan or mget says of one shard is of one moment; a linearizable one misses nothing that
+ *            was acknowledged, or read as linearizable, before its call;
  *            a scan has the keys that were asked for, each once, in order
  *   sum      numbers put in one transaction, and since then only moved by transactions, have their sum on
  *            every page that has them all

@@ -11,6 +11,8 @@ struct page_look {
     const struct fact **items; /* by key of the history; NULL: not on the page */
     const uint32_t *handles;   /* of its items */
     uint32_t n;
+    const uint32_t *news; /* of page_select_news() */
+    uint32_t news_count;
 };
 
 static bool page_covers(const struct page_look *l, uint32_t key)
@@ -48,6 +50,66 @@ static bool page_has(const struct page_look *l, const struct fact *write)
     return write->value.kind == MODEL_MISSING || rules_may_be_gone(r, write, l->page->ret);
 }
 
+static int rules_by_key_and_return(const struct fact *a, const struct fact *b)
+{
+    int order = rules_cmp(a->key, b->key);
+    return order != 0 ? order : rules_cmp(a->ret, b->ret);
+}
+
+/* The linearizable reads that were the first to return so high an id of their key, by key and return. Weaker
+ * ones promise nothing of what others see after them. NULL: no memory. */
+static uint32_t *page_select_news(const struct rules *r, uint32_t *count)
+{
+    uint32_t n = 0;
+    uint32_t *reads = rules_select(r, BIT(FACT_READ) | BIT(FACT_ITEM), &n);
+    *count = 0;
+    if (reads == NULL) {
+        return NULL;
+    }
+    rules_sort(r, reads, n, rules_by_key_and_return);
+    const struct fact *last = NULL;
+    for (uint32_t i = 0; i < n; i++) {
+        const struct fact *f = facts_get(r->facts, reads[i]);
+        uint64_t known = last != NULL && last->key == f->key ? last->id : 0;
+        if (f->consistency == READ_LINEARIZABLE && f->id > known) {
+            reads[(*count)++] = reads[i];
+            last = f;
+        }
+    }
+    return reads;
+}
+
+/* The read of the key with the highest id that returned before the page was asked for; NULL: none. */
+static const struct fact *page_last_read(const struct page_look *l, uint32_t key)
+{
+    const struct fact asked = {.key = key, .ret = l->page->call};
+    uint32_t low = 0;
+    uint32_t high = l->news_count; /* the first one that is not before it is in low..high */
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (rules_by_key_and_return(facts_get(l->rules->facts, l->news[middle]), &asked) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    const struct fact *read = low == 0 ? NULL : facts_get(l->rules->facts, l->news[low - 1]);
+    return read != NULL && read->key == key ? read : NULL;
+}
+
+/* A write that was read has happened, also if its answer comes later or never. */
+static void page_check_read(const struct page_look *l, uint32_t key)
+{
+    const struct fact *read = l->page->consistency == READ_LINEARIZABLE ? page_last_read(l, key) : NULL;
+    struct buf *out =
+        read == NULL || page_has(l, read) ? NULL : rules_break(l->rules, "page", l->page->line, read->line);
+    if (out != NULL) {
+        buf_printf(out, "the page misses id %" PRIu64 " of ", read->id);
+        rules_put_key(l->rules, key, out);
+        buf_put_text(out, ", read before it was asked for");
+    }
+}
+
 static void page_check_key(struct page_look *l, uint32_t key)
 {
     uint32_t n;
@@ -63,9 +125,11 @@ static void page_check_key(struct page_look *l, uint32_t key)
     if (known != NULL && known->id > moment) {
         write = known; /* what is older is covered by what is newer */
     }
-    struct buf *out = write == NULL || page_has(l, write)
-                          ? NULL
-                          : rules_break(l->rules, "page", l->page->line, write->line);
+    if (write == NULL || page_has(l, write)) {
+        page_check_read(l, key);
+        return;
+    }
+    struct buf *out = rules_break(l->rules, "page", l->page->line, write->line);
     if (out != NULL) {
         buf_printf(out, "the page misses id %" PRIu64 " of ", write->id);
         rules_put_key(l->rules, key, out);
@@ -142,17 +206,21 @@ dkv_err rules_check_pages(struct rules *r)
     uint32_t *items = rules_select(r, BIT(FACT_ITEM), &n); /* page after page */
     const struct fact **by_key =
         mem_zalloc((size_t)history_keys(r->history) + 1, sizeof(const struct fact *));
-    dkv_err err = items == NULL || by_key == NULL ? DKV_NO_MEMORY : DKV_OK;
+    uint32_t news_count = 0;
+    uint32_t *news = page_select_news(r, &news_count);
+    dkv_err err = items == NULL || by_key == NULL || news == NULL ? DKV_NO_MEMORY : DKV_OK;
     uint32_t at = 0;
     for (uint32_t page = 0; page < facts_pages(r->facts) && err == DKV_OK; page++) {
         uint32_t begin = at;
         while (at < n && facts_get(r->facts, items[at])->group == page) {
             at++;
         }
-        struct page_look look = {r, facts_page(r->facts, page), by_key, items + begin, at - begin};
+        struct page_look look = {
+            r, facts_page(r->facts, page), by_key, items + begin, at - begin, news, news_count};
         page_check(&look);
     }
     mem_free(items);
     mem_free(by_key);
+    mem_free(news);
     return err;
 }
