@@ -14,6 +14,7 @@
 #define LOAD_THINK_MS   4u     /* at most, between two operations of a client: histories stay readable */
 #define LOAD_PULSE_MS   4u     /* between two writes to a shard; gaps are told no finer */
 #define LOAD_LINGER_MS  1500u  /* watchers, behind the last write */
+#define LOAD_HEAR_MS    30000u /* and at most, until they have heard it */
 #define LOAD_BACK_MS    30000u /* for each key that is read back */
 #define LOAD_ACCOUNTS   5u
 #define LOAD_LEASE_MS   500u
@@ -51,6 +52,9 @@ struct load {
     uint64_t busy;           /* have something in flight, or to come */
     uint64_t *indexes;       /* by shard */
     uint64_t unread;
+    struct token changes; /* acknowledged, of keys that are watched */
+    uint64_t hear_until;  /* microseconds */
+    uint64_t deaf;
     uv_timer_t linger;
     void (*done)(void *ctx);
     void *done_ctx;
@@ -173,6 +177,7 @@ static void load_on_answer(struct client_call *call)
     struct load *l = c->load;
     uint64_t now = load_now();
     trace_end(t, now);
+    trace_note_change(t, &l->changes);
     load_count(l, t, now);
     load_beat(c, now);
     if (l->state == LOAD_READING) {
@@ -222,9 +227,24 @@ static void load_next_state(struct load *l)
     }
 }
 
+/* Watchers go on until the last writer has its answer and they have heard of it, or their time is over. */
 static void load_on_linger(uv_timer_t *timer)
 {
     struct load *l = CONTAINER(timer, struct load, linger);
+    bool writes = false;
+    l->deaf = 0;
+    for (uint64_t i = 0; i < l->count; i++) {
+        const struct load_client *c = &l->all[i];
+        writes = writes || (c->busy && c->tracer.part == PART_KEYS);
+        l->deaf += trace_is_behind(&c->tracer, &l->changes);
+    }
+    if (writes || l->hear_until == 0) {
+        l->hear_until = load_now() + UINT64_C(1000) * LOAD_HEAR_MS;
+    }
+    if (writes || (l->deaf > 0 && load_now() < l->hear_until)) {
+        uv_timer_start(&l->linger, load_on_linger, LOAD_LINGER_MS, 0);
+        return;
+    }
     l->state = LOAD_SILENT;
     if (l->busy == 0) {
         load_next_state(l);
@@ -398,6 +418,7 @@ void load_free(struct load *l)
     for (uint64_t i = 0; i < l->count; i++) {
         tracer_fini(&l->all[i].tracer);
     }
+    token_fini(&l->changes);
     ring_free(l->ring);
     map_free(l->map);
     mem_free(l->indexes);
@@ -456,6 +477,11 @@ bool load_failed(const struct load *l)
 uint64_t load_unread(const struct load *l)
 {
     return l->unread;
+}
+
+uint64_t load_deaf(const struct load *l)
+{
+    return l->deaf;
 }
 
 uint32_t load_shards(const struct load *l)

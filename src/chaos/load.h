@@ -6,8 +6,8 @@
  * Course:
  *   1. load_open() learns the ring and puts the bank's accounts, all at once;
  *   2. load_start(): each client does one operation after the other, chosen at random (chaos/trace.h);
- *   3. load_end(): no new one begins; watchers hear on for a moment; every key that single operations write
- *      is read back, again and again until there is an answer; then the callback.
+ *   3. load_end(): no new one begins; watchers hear on until they have all; every key that single
+ *      operations write is read back, again and again until there is an answer; then the callback.
  * `dkvctl check` or check/rules.h judge the history.
  *
  * One thread and one clock, as the rules of a history ask for. */
@@ -76,6 +76,9 @@ bool load_failed(const struct load *l);
 
 /* How many keys could not be read back; each is asked for half a minute. */
 uint64_t load_unread(const struct load *l);
+
+/* How many watchers had not come to the last acknowledged change half a minute after it. */
+uint64_t load_deaf(const struct load *l);
 
 /* The highest log index that an answer named, by shard from 1 to load_shards(). */
 uint32_t load_shards(const struct load *l);

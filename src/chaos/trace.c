@@ -622,7 +622,7 @@ static void trace_cursor_to_seen(struct token *cursor, bool is_end)
 void trace_watch_end(struct tracer *t)
 {
     struct token end = {0};
-    if (t->lost || t->cursor.len == 0 || token_decode(buf_slice(&t->cursor), &end) != DKV_OK) {
+    if (t->cursor.len == 0 || token_decode(buf_slice(&t->cursor), &end) != DKV_OK) {
         return;
     }
     trace_cursor_to_seen(&t->began, false);
@@ -633,6 +633,32 @@ void trace_watch_end(struct tracer *t)
     trace_set_vector(line, "token", &end);
     trace_write(t->trace, line);
     token_fini(&end);
+}
+
+void trace_note_change(const struct tracer *t, struct token *changes)
+{
+    const struct reply *rep = &t->call.reply;
+    bool is_watched =
+        t->kind == TRACE_PUT || t->kind == TRACE_DELETE || t->kind == TRACE_CAS || t->kind == TRACE_INCR;
+    if (is_watched && rep->err == DKV_OK && rep->id != 0 && rep->shard != 0) {
+        token_add(changes, (struct token_place){.shard = rep->shard, .index = rep->id});
+    }
+}
+
+bool trace_is_behind(const struct tracer *t, const struct token *changes)
+{
+    struct token heard = {0};
+    if (t->lost || t->cursor.len == 0 || token_decode(buf_slice(&t->cursor), &heard) != DKV_OK) {
+        return false;
+    }
+    trace_cursor_to_seen(&heard, true);
+    bool behind = false;
+    for (uint32_t i = 0; i < changes->n && !behind; i++) {
+        struct token_place at;
+        behind = !token_find(&heard, changes->place[i].shard, &at) || at.index < changes->place[i].index;
+    }
+    token_fini(&heard);
+    return behind;
 }
 
 /* ---- the end of an operation -------------------------------------------------------------------------- */

@@ -105,8 +105,14 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now);
 /* Its answer is in t->call.reply: write its lines. */
 void trace_end(struct tracer *t, uint64_t now);
 
-/* The line of a watch that ends. */
+/* The line of a watch that ends; of one that lost events, up to where it had come before. */
 void trace_watch_end(struct tracer *t);
+
+/* After trace_end(): if that was an acknowledged change that watchers are to hear, changes covers it. */
+void trace_note_change(const struct tracer *t, struct token *changes);
+
+/* Has it a cursor that has not passed all of them? Not if it was told that events were gone. */
+bool trace_is_behind(const struct tracer *t, const struct token *changes);
 
 /* The first line: the sum of all accounts. Before, the caller has to open them: all in one transaction, whose
  * body this is, so that whoever sees one of them sees their sum. */

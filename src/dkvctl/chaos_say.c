@@ -187,6 +187,9 @@ static void chaos_blame(const struct chaos *c, struct buf *out)
     if (load_unread(c->load) > 0) {
         buf_printf(out, "%" PRIu64 " keys cannot be read any more; ", load_unread(c->load));
     }
+    if (load_deaf(c->load) > 0 && chaos_needs_all(c) && !c->stuck && c->nodes.lost.len == 0) {
+        buf_put_text(out, "a watcher is not told of what was acknowledged; ");
+    }
     if (c->states == STATES_DIFFER) {
         buf_put_text(out, "replicas have different states (dkvctl status); ");
     } else if (c->states == STATES_UNKNOWN && chaos_needs_all(c) && !c->stuck && c->nodes.lost.len == 0) {

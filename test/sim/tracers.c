@@ -298,9 +298,11 @@ static struct history *tracers_read(const struct tracers *t)
 
 void tracers_check(struct tracers *t)
 {
+    bool lost = false;
     tracers_leave(t);
     for (uint32_t i = 0; i < CLIENTS; i++) {
         struct tracer *watcher = &t->workers[i].tracer;
+        lost = lost || watcher->lost;
         if (watcher->part == PART_WATCH) {
             trace_watch_end(watcher);
         }
@@ -318,7 +320,9 @@ void tracers_check(struct tracers *t)
     }
     struct history *h = tracers_read(t);
     judge_history(t->sim, h);
-    tracers_check_heard(t, h);
+    if (!lost) {
+        tracers_check_heard(t, h);
+    }
     t->sim->totals.traced += t->trace.lines;
     history_free(h);
 }

@@ -5,5 +5,6 @@
 #include <check.h>
 
 Suite *schedule_suite(void);
+Suite *trace_suite(void);
 
 #endif
