@@ -265,6 +265,7 @@ void load_start(struct load *l)
     uint64_t now = load_now();
     l->state = LOAD_RUNNING;
     trace_bank_line(&l->trace);
+    trace_opening_lines(&l->trace, now);
     for (uint64_t i = 0; i < l->count; i++) {
         l->all[i].busy = true;
         l->all[i].acked_us = now;

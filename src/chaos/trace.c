@@ -85,12 +85,12 @@ static void trace_make_transfer_read(struct tracer *t)
 
 static void trace_make_transfer(struct tracer *t)
 {
-    int64_t amount = 1 + (int64_t)rng_below(&t->trace->rng, 5);
+    t->delta = 1 + (int64_t)rng_below(&t->trace->rng, 5);
     txn_put_counts(&t->body, &(struct txn_counts){.compares = 2, .then_ops = 2});
     trace_put_compare(&t->body, buf_slice(&t->key), t->ids[0]);
     trace_put_compare(&t->body, buf_slice(&t->other), t->ids[1]);
-    t->balances[0] -= amount;
-    t->balances[1] += amount;
+    t->balances[0] -= t->delta;
+    t->balances[1] += t->delta;
     trace_put_balance(&t->body, buf_slice(&t->key), t->balances[0]);
     trace_put_balance(&t->body, buf_slice(&t->other), t->balances[1]);
 }
@@ -516,25 +516,41 @@ static void trace_end_transfer_read(struct tracer *t)
     t->ids[0] = ok ? t->ids[0] : 0;
 }
 
-/* One that is known to have been made is a put of each account. The others show in the sums alone. */
+static struct json *trace_balance(int64_t balance)
+{
+    char text[24];
+    snprintf(text, sizeof text, "%" PRId64, balance);
+    return json_new_text(text);
+}
+
+/* One that was made, or may have been, is a cas of each account. One that was refused has no line, for it
+ * compared ids: had it taken effect, the next one would start from a balance that nobody wrote. */
 static void trace_end_transfer(struct tracer *t, uint64_t now)
 {
     struct txn_results results;
     const struct slice keys[2] = {buf_slice(&t->key), buf_slice(&t->other)};
-    if (t->call.reply.err != DKV_OK || txn_results_init(&results, t->call.reply.value) != DKV_OK ||
-        !results.then_taken) {
+    const int64_t before[2] = {t->balances[0] + t->delta, t->balances[1] - t->delta};
+    bool ok = t->call.reply.err == DKV_OK;
+    if (ok && txn_results_init(&results, t->call.reply.value) != DKV_OK) {
+        t->trace->failed = true;
+        return;
+    }
+    if (ok ? !results.then_taken : strcmp(trace_outcome(t), "unknown") != 0) {
         return;
     }
     for (uint32_t i = 0; i < 2; i++) {
-        struct txn_result one = {0};
-        char balance[24];
-        snprintf(balance, sizeof balance, "%" PRId64, t->balances[i]);
-        t->trace->failed = txn_next_result(&results, &one) != DKV_OK || t->trace->failed;
-        struct json *line = trace_line(t, "put", keys[i]);
-        json_set(line, "value", json_new_text(balance));
-        trace_set_times(line, t, now, "ok");
-        json_set(line, "shard", json_new_number(t->call.reply.shard));
-        json_set(line, "id", json_new_number(one.id));
+        struct json *line = trace_line(t, "cas", keys[i]);
+        struct json *pair = json_new_array();
+        json_add(pair, trace_balance(before[i]));
+        json_add(pair, trace_balance(t->balances[i]));
+        json_set(line, "value", pair);
+        trace_set_times(line, t, now, trace_outcome(t));
+        if (ok) {
+            struct txn_result one = {0};
+            t->trace->failed = txn_next_result(&results, &one) != DKV_OK || t->trace->failed;
+            json_set(line, "shard", json_new_number(t->call.reply.shard));
+            json_set(line, "id", json_new_number(one.id));
+        }
         trace_write(t->trace, line);
     }
 }
@@ -739,6 +755,19 @@ void trace_bank_line(struct trace *tr)
     json_set(line, "total", json_new_number(TRACE_BALANCE * tr->accounts));
     trace_write(tr, line);
     buf_fini(&prefix);
+}
+
+void trace_opening_lines(struct trace *tr, uint64_t now)
+{
+    struct tracer opener = {.trace = tr, .number = UINT32_MAX, .called = now};
+    for (uint64_t i = 0; i < tr->accounts; i++) {
+        trace_account(tr, i, &opener.key);
+        struct json *line = trace_line(&opener, "put", buf_slice(&opener.key));
+        json_set(line, "value", trace_balance(TRACE_BALANCE));
+        trace_set_times(line, &opener, now, "unknown");
+        trace_write(tr, line);
+    }
+    tracer_fini(&opener);
 }
 
 void tracer_fini(struct tracer *t)

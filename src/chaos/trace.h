@@ -78,10 +78,10 @@ struct tracer {
     struct buf cursor;    /* watch: where it is */
     uint64_t fence;       /* 0: does not hold the lock */
     uint64_t spent;       /* the last token it gave back; 0: none */
-    int64_t delta;
-    uint64_t ids[2];     /* transfer: of the accounts as read */
-    int64_t balances[2]; /* as read, then as they are to be */
-    bool lost;           /* watch: events were gone; nothing more is claimed */
+    int64_t delta;        /* incr; transfer: the amount */
+    uint64_t ids[2];      /* transfer: of the accounts as read */
+    int64_t balances[2];  /* as read, then as they are to be */
+    bool lost;            /* watch: events were gone; nothing more is claimed */
 };
 
 /* The part of a client by its number. Of eight: two for the bank, two that hold a lock by turns, one watcher;
@@ -118,6 +118,9 @@ bool trace_is_behind(const struct tracer *t, const struct token *changes);
  * body this is, so that whoever sees one of them sees their sum. */
 void trace_bank_line(struct trace *tr);
 void trace_open_bank(const struct trace *tr, struct buf *body);
+
+/* For each time that body is sent: a put of each account, which may take effect from now on. */
+void trace_opening_lines(struct trace *tr, uint64_t now);
 
 /* After its last answer. */
 void tracer_fini(struct tracer *t);

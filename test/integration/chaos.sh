@@ -160,6 +160,11 @@ awk 'function member(text, name) {
 (($(wc -l <"$DIR/tampered.jsonl") + 1 == $(wc -l <"$history"))) || fail "no event to leave out"
 expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 
+# Some transfers that were made are left out, as those are that were refused. The sum is still right.
+awk '!(/"op":"cas"/ && /bank/ && /"outcome":"ok"/ && n++ % 20 >= 18)' \
+    "$history" >"$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
+
 # The last look at the bank finds nothing, as if all its transfers were lost.
 awk '/"op":"scan"/ && /bank/ { last = NR } { line[NR] = $0 }
     END {

@@ -15,13 +15,15 @@ say "without its look-up: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
 expect 1 sim --without answers
 [[ $OUT == *'its state is not what the entries'* ]] || fail "without answers in snapshots: $OUT"
 say "without answers in snapshots: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
+expect 1 sim --without compare
+[[ $OUT == *'not linearizable: key "{t}/bank/'* ]] || fail "without compare: $OUT"
+say "without compare: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
 while read -r control rule; do
     expect 1 sim --without "$control"
     [[ $OUT == *"rule $rule is broken"* ]] || fail "without $control: $OUT"
     say "without $control: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
 done <<'END'
 event watch
-compare sum
 fence fence
 lease lock
 END

@@ -188,6 +188,7 @@ static void tracers_open_bank(struct tracers *t, struct worker *w)
     if (t->opening.cb == NULL) {
         t->opening.request = (struct request){.op = OP_TXN, .value = buf_slice(&t->bank)};
         t->opening.cb = on_opened;
+        trace_opening_lines(&t->trace, tracers_now(t));
         caller_call(w->caller, &t->opening);
     }
 }
