@@ -30,15 +30,15 @@ replace_and_wait() {
     node_start n3
     wait_until 90 "--wait to end" process_is_gone "$waiting"
     wait "$waiting" || fail "--wait: $(<"$DIR/wait.out")"
-    n3_is_back || fail "--wait ended too early: $(ctl status)"
+    n3_is_back || fail "--wait ended too early: $SEEN"
     expect 2 ctl_but n3 member replace n3
 }
 
-# Every shard has n3 as a voter, and n3 has all that is committed.
+# Every shard has n3 as a voter, and n3 has all that is committed. SEEN: the last answer; a moment later all may be well.
 n3_is_back() {
-    local seen
-    seen=$(ctl -t 2s status -o json | grep -o '"node":"n3","role":"voter"' | wc -l) || return 1
-    ((seen == SHARDS)) && serves_itself n3 "${KEY_OF[1]}"
+    SEEN=$(ctl -t 2s status -o json 2>&1) || return 1
+    (($(grep -o '"node":"n3","role":"voter"' <<<"$SEEN" | wc -l) == SHARDS)) || return 1
+    SEEN=$(ctl_at n3 -t 2s -o json get --meta "${KEY_OF[1]}" 2>&1) && [[ $(json_field node <<<"$SEEN") == n3 ]]
 }
 
 # Bytes that came to that node because a map moved replicas there.
