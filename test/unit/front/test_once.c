@@ -188,19 +188,25 @@ START_TEST(below_feature_level_3_no_identity_counts_and_hello_says_so)
 }
 END_TEST
 
-START_TEST(a_write_that_waits_while_the_guessed_level_falls_goes_on_without_the_nodes_identity)
+/* Three older nodes found the cluster. The fourth comes later, and gets the call before it has met them. */
+static void submit_at_a_newer_node(struct world *w, struct router_call *call)
 {
-    struct world *w = world_new(3, 4, 3, 1);
-    struct asked a = {.call = {.request = put("key", "v"), .cb = asked_done}};
-    a.call.request.timeout_ms = 10000;
     for (uint32_t node = 1; node <= 3; node++) {
         w->hosts[node].level = MAP_LEVEL_LEAST;
         world_start(w, node);
     }
     pass_ms(w, 5000);
     world_start(w, 4);
-    router_submit(w->hosts[4].router, &a.call);
+    router_submit(w->hosts[4].router, call);
     router_turn(w->hosts[4].router);
+}
+
+START_TEST(a_write_that_waits_while_the_guessed_level_falls_goes_on_without_the_nodes_identity)
+{
+    struct world *w = world_new(3, 4, 3, 1);
+    struct asked a = {.call = {.request = put("key", "v"), .cb = asked_done}};
+    a.call.request.timeout_ms = 10000;
+    submit_at_a_newer_node(w, &a.call);
     ck_assert_uint_ne(a.call.request.until, 0);
     pass_ms(w, 11000);
     ck_assert(a.done);
@@ -545,14 +551,7 @@ START_TEST(a_write_in_doubt_is_not_sent_without_its_identity_when_the_guessed_le
     struct world *w = world_new(3, 4, 3, 1);
     struct asked a = {.call = {.request = put("key", "v"), .cb = asked_done}};
     struct request g = get("key", READ_LINEARIZABLE);
-    for (uint32_t node = 1; node <= 3; node++) {
-        w->hosts[node].level = MAP_LEVEL_LEAST;
-        world_start(w, node);
-    }
-    pass_ms(w, 5000);
-    world_start(w, 4);
-    router_submit(w->hosts[4].router, &a.call);
-    router_turn(w->hosts[4].router);
+    submit_at_a_newer_node(w, &a.call);
     a.call.in_doubt = true;
     pass_ms(w, 4000);
     ck_assert_int_eq(a.reply.err, DKV_UNKNOWN);
