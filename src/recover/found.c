@@ -391,35 +391,21 @@ static dkv_err found_overtake(struct found *f, const struct snapfile_id *id, str
     return DKV_OK;
 }
 
-/* Of these files, all that are newer, or only those from which the log goes on. */
-static dkv_err found_overtake_all(struct found *f, const struct buf *names, bool all, struct disk *files,
-                                  struct buf *why)
-{
-    dkv_err err = DKV_OK;
-    for (size_t at = 0; err == DKV_OK && at < names->len;) {
-        const char *name = (const char *)names->data + at;
-        struct snapfile_id id;
-        if (snapfile_parse_name(name, &id) && id.group < f->map->shard_count &&
-            found_is_newer(&f->logs[id.group], &id) && (all || found_goes_on(&f->logs[id.group], &id))) {
-            err = found_overtake(f, &id, files, why);
-        }
-        at += strlen(name) + 1;
-    }
-    return err;
-}
-
-/* Not by snapfile_list(), which removes leftovers. Such a one, if it came first, would void the log. */
+/* The newest first: an older one that was left over would void the log. */
 static dkv_err found_read_unmarked(struct found *f, struct disk *files, struct buf *why)
 {
-    struct buf names = {0};
-    dkv_err err = files->ops->list(files, &names);
-    err = err == DKV_OK && !buf_ok(&names) ? DKV_NO_MEMORY : err;
+    struct snapfile_id *ids = NULL;
+    size_t n = 0;
+    dkv_err err = snapfile_list(files, &ids, &n);
     if (err != DKV_OK) {
         buf_printf(why, "its snapshots cannot be listed: %s", err_text(err));
     }
-    err = err == DKV_OK ? found_overtake_all(f, &names, false, files, why) : err;
-    err = err == DKV_OK ? found_overtake_all(f, &names, true, files, why) : err;
-    buf_fini(&names);
+    for (size_t i = 0; i < n && err == DKV_OK; i++) {
+        if (ids[i].group < f->map->shard_count && found_is_newer(&f->logs[ids[i].group], &ids[i])) {
+            err = found_overtake(f, &ids[i], files, why);
+        }
+    }
+    mem_free(ids);
     return err;
 }
 

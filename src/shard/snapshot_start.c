@@ -104,6 +104,7 @@ dkv_err snapshots_load(struct snapshots *s, struct buf *why)
             return snapshots_refuse(s, &id, err, why);
         }
     }
+    snapfile_sweep(s->disk);
     return snapshots_check_unmarked(s, why);
 }
 

@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define SNAPFILE_GROUP_DIGITS  4u
 #define SNAPFILE_NUMBER_DIGITS 20u
@@ -178,58 +179,48 @@ dkv_err snapfile_read(struct disk *disk, const struct snapfile_id *id, snapfile_
     return err;
 }
 
-struct snapfile_ids {
-    struct snapfile_id *at;
-    size_t n;
-    size_t cap;
-};
-
-static dkv_err snapfile_add(struct snapfile_ids *ids, const struct snapfile_id *id)
+static int snapfile_newest_first(const void *left, const void *right)
 {
-    if (ids->n == ids->cap) {
-        size_t cap = ids->cap == 0 ? 16 : 2 * ids->cap;
-        struct snapfile_id *more = mem_realloc(ids->at, cap * sizeof *more);
-        if (more == NULL) {
-            return DKV_NO_MEMORY;
-        }
-        ids->at = more;
-        ids->cap = cap;
-    }
-    ids->at[ids->n++] = *id;
-    return DKV_OK;
-}
-
-/* A file of the directory: list it, remove it or leave it. */
-static dkv_err snapfile_sort(struct disk *disk, const char *name, struct snapfile_ids *ids)
-{
-    struct snapfile_id id;
-    if (snapfile_parse_name(name, &id)) {
-        return snapfile_add(ids, &id);
-    }
-    if (snapfile_is_temp(name)) {
-        (void)disk->ops->remove(disk, name); /* the disk logs a failure; it costs only room */
-    }
-    return DKV_OK; /* others stay: the directory also holds the map */
+    const struct snapfile_id *a = left;
+    const struct snapfile_id *b = right;
+    return (a->index < b->index) - (a->index > b->index);
 }
 
 dkv_err snapfile_list(struct disk *disk, struct snapfile_id **out, size_t *n)
 {
     struct buf names = {0};
-    struct snapfile_ids ids = {0};
+    struct buf ids = {0};
     dkv_err err = disk->ops->list(disk, &names);
-    for (size_t at = 0; err == DKV_OK && at < names.len;) {
-        const char *name = (const char *)names.data + at;
-        at += strlen(name) + 1;
-        err = snapfile_sort(disk, name, &ids);
+    for (size_t at = 0; err == DKV_OK && at < names.len; at += strlen((const char *)names.data + at) + 1) {
+        struct snapfile_id id;
+        if (snapfile_parse_name((const char *)names.data + at, &id)) {
+            buf_put(&ids, slice_of(&id, sizeof id));
+        }
     }
     buf_fini(&names);
-    if (err != DKV_OK) {
-        mem_free(ids.at);
-        return err;
+    if (err != DKV_OK || !buf_ok(&ids)) {
+        buf_fini(&ids);
+        return err != DKV_OK ? err : DKV_NO_MEMORY;
     }
-    *out = ids.at;
-    *n = ids.n;
+    *out = (void *)ids.data;
+    *n = ids.len / sizeof **out;
+    if (*n > 1) {
+        qsort(*out, *n, sizeof **out, snapfile_newest_first);
+    }
     return DKV_OK;
+}
+
+void snapfile_sweep(struct disk *disk)
+{
+    struct buf names = {0};
+    dkv_err err = disk->ops->list(disk, &names);
+    for (size_t at = 0; err == DKV_OK && at < names.len; at += strlen((const char *)names.data + at) + 1) {
+        const char *name = (const char *)names.data + at;
+        if (snapfile_is_temp(name)) {
+            (void)disk->ops->remove(disk, name); /* the disk logs a failure */
+        }
+    }
+    buf_fini(&names);
 }
 
 dkv_err snapfile_remove(struct disk *disk, const struct snapfile_id *id)

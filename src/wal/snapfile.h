@@ -65,10 +65,14 @@ dkv_err snapfile_read(struct disk *disk, const struct snapfile_id *id, snapfile_
  * that read will say so. */
 void snapfile_uncache(struct disk *disk, const struct snapfile_id *id);
 
-/* The published ones, unordered, in an array that the caller frees with mem_free() (NULL when n is 0); what
- * lies there under temporary names is removed if it can be, files of other names are left alone. For
- * start-up: no file may be being written. */
+/* The published ones, highest index first, in an array that the caller frees with mem_free() (NULL when n is
+ * 0). */
 dkv_err snapfile_list(struct disk *disk, struct snapfile_id **out, size_t *n) MUST_CHECK;
+
+/* Remove what lies there under temporary names, as far as that can be done: it costs only room. For start-up:
+ * no file may be being written. */
+void snapfile_sweep(struct disk *disk);
+
 /* DKV_NOT_FOUND. */
 dkv_err snapfile_remove(struct disk *disk, const struct snapfile_id *id) MUST_CHECK;
 

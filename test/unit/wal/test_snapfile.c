@@ -191,7 +191,8 @@ START_TEST(after_a_crash_at_any_step_the_old_or_the_new_file_is_there_whole_and_
             struct memdisk *d = crash_after(steps, seed);
             ck_assert_uint_eq(count_listed(memdisk_disk(d)), 1);
             ck_assert(holds(memdisk_disk(d), content[steps == STEPS]));
-            ck_assert(has_files(d, 1)); /* listing has removed what was not finished */
+            snapfile_sweep(memdisk_disk(d));
+            ck_assert(has_files(d, 1));
             memdisk_free(d);
         }
     }
@@ -251,7 +252,7 @@ START_TEST(a_read_ends_with_the_error_of_the_disk_or_of_the_visitor)
 }
 END_TEST
 
-START_TEST(a_list_has_the_published_files_alone_and_leaves_strangers)
+START_TEST(a_list_has_the_published_files_alone_and_a_sweep_leaves_strangers)
 {
     static const char *const strangers[] = {
         "notes.txt",
@@ -266,6 +267,8 @@ START_TEST(a_list_has_the_published_files_alone_and_leaves_strangers)
     }
     memdisk_put(d, "0003-00000000000000000017-00000000000000000004.snap.x.part", slice_str("x"));
     ck_assert_uint_eq(count_listed(memdisk_disk(d)), 0);
+    ck_assert(has_files(d, 6));
+    snapfile_sweep(memdisk_disk(d));
     ck_assert(has_files(d, 5));
     for (uint32_t i = 0; i < 40; i++) {
         char name[SNAPFILE_NAME_BYTES];
@@ -273,20 +276,40 @@ START_TEST(a_list_has_the_published_files_alone_and_leaves_strangers)
         memdisk_put(d, name, slice_str("x"));
     }
     ck_assert_uint_eq(count_listed(memdisk_disk(d)), 40);
+    snapfile_sweep(memdisk_disk(d));
     ck_assert(has_files(d, 45));
     memdisk_free(d);
 }
 END_TEST
 
-START_TEST(a_leftover_that_cannot_be_removed_does_not_fail_the_list)
+START_TEST(a_list_begins_with_the_newest)
 {
     struct memdisk *d = memdisk_new();
     struct snapfile_id *ids = NULL;
     size_t n = 0;
-    memdisk_put(d, "0003-00000000000000000017-00000000000000000004.snap.taken.part", slice_str("x"));
-    memdisk_fail_call(d, 0, DKV_IO);
+    for (uint32_t i = 0; i < 7; i++) {
+        char name[SNAPFILE_NAME_BYTES];
+        snapfile_name(&(struct snapfile_id){.group = i % 2, .index = 1 + i * 3 % 7, .term = 1}, name);
+        memdisk_put(d, name, slice_str("x"));
+    }
     ck_assert_int_eq(snapfile_list(memdisk_disk(d), &ids, &n), DKV_OK);
-    ck_assert_uint_eq(n, 0);
+    ck_assert_uint_eq(n, 7);
+    for (size_t i = 0; i < n; i++) {
+        ck_assert_uint_eq(ids[i].index, 7 - i);
+    }
+    mem_free(ids);
+    memdisk_free(d);
+}
+END_TEST
+
+START_TEST(a_leftover_that_cannot_be_removed_does_not_end_the_sweep)
+{
+    struct memdisk *d = memdisk_new();
+    memdisk_put(d, "0003-00000000000000000017-00000000000000000004.snap.taken.part", slice_str("x"));
+    memdisk_put(d, "0003-00000000000000000018-00000000000000000004.snap.taken.part", slice_str("x"));
+    memdisk_fail_call(d, 0, DKV_IO);
+    snapfile_sweep(memdisk_disk(d));
+    ck_assert(has_files(d, 1));
     memdisk_free(d);
 }
 END_TEST
@@ -337,9 +360,10 @@ Suite *snapfile_suite(void)
     tcase_add_test(t, whatever_call_fails_the_old_or_the_new_file_is_there_and_nothing_else);
     tcase_add_test(t, a_full_disk_is_told_and_given_its_room_back);
     tcase_add_test(t, a_read_ends_with_the_error_of_the_disk_or_of_the_visitor);
-    tcase_add_test(t, a_list_has_the_published_files_alone_and_leaves_strangers);
+    tcase_add_test(t, a_list_has_the_published_files_alone_and_a_sweep_leaves_strangers);
     tcase_add_test(t, every_failed_allocation_is_told);
-    tcase_add_test(t, a_leftover_that_cannot_be_removed_does_not_fail_the_list);
+    tcase_add_test(t, a_list_begins_with_the_newest);
+    tcase_add_test(t, a_leftover_that_cannot_be_removed_does_not_end_the_sweep);
     suite_add_tcase(s, t);
     return s;
 }
