@@ -116,14 +116,14 @@ static int delete_shards(struct ctl *ctl, struct delete *d, const struct map *ma
     int code = 0;
     progress_begin(&progress, ctl, "keys", 0, session_now_us());
     for (uint32_t i = 1; i < map->shard_count && code == 0; i++) { /* the first is the meta group */
-        if (only != 0 && only != map->shards[i].id) {
+        if (only != 0 && only != i) {
             continue;
         }
-        code = delete_shard(ctl, d, map->shards[i].id, &progress);
+        code = delete_shard(ctl, d, i, &progress);
         if (code != 0) {
-            out_error("delete: stopped at shard %u, the %u. of %u; %" PRIu64
+            out_error("delete: stopped at shard %u of %u; %" PRIu64
                       " keys are deleted; the same command again goes on",
-                      (unsigned)map->shards[i].id, (unsigned)i, (unsigned)map->shard_count - 1, d->gone);
+                      (unsigned)i, (unsigned)map->shard_count - 1, d->gone);
         }
     }
     progress_wipe(&progress);

@@ -64,13 +64,11 @@ static bool map_shard_is_sound(const struct map *map, const struct map_shard *sh
 
 static bool map_shards_are_sound(const struct map *map)
 {
-    if (map->shard_count < 2 || map->shard_count > SHARDS_MAX || map->shards[0].id != META_GROUP) {
+    if (map->shard_count < 2 || map->shard_count > SHARDS_MAX) {
         return false;
     }
     for (uint32_t i = 0; i < map->shard_count; i++) {
-        const struct map_shard *shard = &map->shards[i];
-        bool ordered = i == 0 || shard->id > map->shards[i - 1].id;
-        if (!ordered || shard->id >= SHARDS_MAX || !map_shard_is_sound(map, shard)) {
+        if (map->shards[i].id != i || !map_shard_is_sound(map, &map->shards[i])) {
             return false;
         }
     }
@@ -458,20 +456,7 @@ const struct map_node *map_node_named(const struct map *map, struct slice name)
 
 const struct map_shard *map_shard(const struct map *map, uint32_t id)
 {
-    uint32_t low = 0;
-    uint32_t high = map->shard_count;
-    if (id < high && map->shards[id].id == id) {
-        return &map->shards[id]; /* as long as no shard was ever taken away */
-    }
-    while (low < high) {
-        uint32_t mid = (low + high) / 2;
-        if (map->shards[mid].id < id) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    return low < map->shard_count && map->shards[low].id == id ? &map->shards[low] : NULL;
+    return id < map->shard_count ? &map->shards[id] : NULL;
 }
 
 const struct map_replica *map_replica_on(const struct map_shard *shard, uint32_t node)

@@ -5,7 +5,7 @@
  *
  * Invariants (kept by map_bootstrap, checked by map_decode):
  *   1. node ids are 1..n in order, names unique, every name and address one that text.h takes;
- *   2. shards[0] is the meta group, at least one more follows, ids ascend and are below SHARDS_MAX;
+ *   2. shard ids are 0..n in order and below SHARDS_MAX; 0 is the meta group, and at least one more follows;
  *   3. each shard has 1 to REPLICAS_MAX replicas, on different nodes of the map;
  *   4. replica ids are unique in the whole map, from 1 and below next_replica;
  *   5. epoch is not 0, vnodes is 1 to VNODES_MAX, the feature level is one there is;

@@ -62,7 +62,7 @@ done
 
 say "delete --prefix stops where it cannot go on, and says so"
 expect_failure ctl -t 2s delete --prefix probe- --yes
-[[ $OUT == 0 && $ERR == *'stopped at shard 1, the 1. of 5; 0 keys are deleted'* ]] || fail "it printed '$OUT' and said $ERR"
+[[ $OUT == 0 && $ERR == *'stopped at shard 1 of 5; 0 keys are deleted'* ]] || fail "it printed '$OUT' and said $ERR"
 
 say "with the quorum back the same command goes to the end"
 node_start n1

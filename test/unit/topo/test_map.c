@@ -312,7 +312,7 @@ static void break_shard_twice(struct map *m)
 }
 static void break_shard_id(struct map *m)
 {
-    m->shards[m->shard_count - 1].id = SHARDS_MAX;
+    m->shards[m->shard_count - 1].id++; /* a gap */
 }
 static void break_no_replicas(struct map *m)
 {
