@@ -116,12 +116,6 @@ static char **child_environment(const struct child *c)
     return list;
 }
 
-int child_refuse(const char *program, int err)
-{
-    out_error("%s cannot be run: %s", program, uv_strerror(err));
-    return err == UV_ENOENT ? 127 : 126;
-}
-
 int child_start(struct child *c, uv_loop_t *loop)
 {
     char parent[KEEPER_PID_BYTES];
@@ -162,7 +156,7 @@ int child_start(struct child *c, uv_loop_t *loop)
         if (c->has_input) {
             child_close((uv_handle_t *)&c->pipe);
         }
-        c->code = child_refuse(c->argv[0], err);
+        c->code = out_cannot_run(c->argv[0], -err);
         return c->code;
     }
     if (c->has_input) {
@@ -174,7 +168,7 @@ int child_start(struct child *c, uv_loop_t *loop)
 void child_signal(struct child *c, int number)
 {
     if (!c->gone && uv_is_active((uv_handle_t *)&c->process)) {
-        uv_process_kill(&c->process, c->is_bound && number == SIGKILL ? KEEPER_KILL : number);
+        uv_process_kill(&c->process, number);
     }
 }
 

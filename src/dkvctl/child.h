@@ -43,10 +43,7 @@ void child_set(struct child *c, const char *name, struct slice value);
 /* Run it. Returns 0; else it is gone: what was wrong was said, and the exit code is returned. */
 int child_start(struct child *c, uv_loop_t *loop);
 
-/* Say that it cannot be run, for that error of libuv. Returns the exit code. */
-int child_refuse(const char *program, int err);
-
-/* While it runs. */
+/* While it runs. One that is bound also takes KEEPER_END. */
 void child_signal(struct child *c, int number);
 
 /* Once it is gone, or never was. */

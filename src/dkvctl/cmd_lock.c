@@ -36,9 +36,9 @@ struct holder {
     uint64_t token;
     uint64_t held_until_us; /* by this machine's clock */
     uint64_t keep_at_us;    /* when to ask for more */
-    uint64_t kill_at_us;    /* lost: when patience with the program ends; 0: not lost */
     uint64_t sent_us;
     bool asking;
+    bool is_lost;
     struct client_call call;
     uv_timer_t tick;
     uv_signal_t signals[3];
@@ -127,10 +127,10 @@ static int lock_take(struct holder *h)
 
 static void lock_lose(struct holder *h, const char *why)
 {
-    if (h->kill_at_us == 0 && !h->child.gone) {
+    if (!h->is_lost && !h->child.gone) {
         out_error("lock: %s: the command is told to end", why);
-        h->kill_at_us = session_now_us() + KEEPER_PATIENCE_S * UINT64_C(1000000);
-        child_signal(&h->child, SIGTERM);
+        h->is_lost = true;
+        child_signal(&h->child, KEEPER_END);
     }
 }
 
@@ -166,14 +166,10 @@ static void lock_on_tick(uv_timer_t *timer)
 {
     struct holder *h = timer->data;
     uint64_t now_us = session_now_us();
-    if (h->child.gone) {
+    if (h->child.gone || h->is_lost) {
         return;
     }
-    if (h->kill_at_us != 0) {
-        if (now_us >= h->kill_at_us) {
-            child_signal(&h->child, SIGKILL);
-        }
-    } else if (now_us >= h->held_until_us) {
+    if (now_us >= h->held_until_us) {
         lock_lose(h, "the lock could not be kept in time");
     } else if (!h->asking && now_us >= h->keep_at_us) {
         lock_keep(h);
@@ -270,11 +266,11 @@ static int lock_hold(struct holder *h)
         return code;
     }
     code = lock_run_in_session(h);
-    bool lost = h->kill_at_us != 0;
-    if (!lost) {
-        lock_give_back(h);
+    if (h->is_lost) {
+        return err_exit_code(DKV_CONDITION);
     }
-    return lost ? err_exit_code(DKV_CONDITION) : code;
+    lock_give_back(h);
+    return code;
 }
 
 /* ---- the command -------------------------------------------------------------------------------------- */

@@ -2,7 +2,7 @@
 #include "dkvctl/keeper.h"
 
 #include "base/mem.h"
-#include "dkvctl/child.h"
+#include "dkvctl/output.h"
 #include "net/process.h"
 
 #include <errno.h>
@@ -14,10 +14,14 @@
 #define KEEPER_NAME  "dkv-keeper" /* its argv[0]; `pkill -9 dkvctl` does not take it along */
 #define KEEPER_NOHUP "dkv-keeper-nohup"
 
+#define KEEPER_KILL       SIGALRM /* patience is over, or the parent has died: SIGKILL for all */
+#define KEEPER_PATIENCE_S 5u
+
 struct keeper {
     pid_t program; /* 0: it has ended, */
     int code;      /* and with this */
     bool ends_all; /* it does not end unasked */
+    bool is_timed; /* an alarm is set */
 };
 
 char **keeper_words(char **argv, char parent[KEEPER_PID_BYTES])
@@ -60,9 +64,17 @@ static pid_t keeper_start(char **argv, const sigset_t *blocked)
         execvp(argv[0], argv);
     }
     if (pid <= 0) {
-        _exit(child_refuse(argv[0], uv_translate_sys_error(errno)));
+        _exit(out_cannot_run(argv[0], errno));
     }
     return pid;
+}
+
+static void keeper_lose_patience(struct keeper *k)
+{
+    if (!k->is_timed) {
+        k->is_timed = true;
+        alarm(KEEPER_PATIENCE_S);
+    }
 }
 
 static void keeper_on_program_ended(struct keeper *k, int status)
@@ -74,9 +86,7 @@ static void keeper_on_program_ended(struct keeper *k, int status)
     }
     process_signal_descendants(SIGTERM);
     process_signal_descendants(SIGCONT);
-    if (alarm(KEEPER_PATIENCE_S) != 0) {
-        alarm(1); /* patience is over already */
-    }
+    keeper_lose_patience(k);
 }
 
 static void keeper_reap(struct keeper *k)
@@ -108,10 +118,14 @@ static bool keeper_has_shared(const struct keeper *k, const siginfo_t *info)
 static void keeper_on_signal(struct keeper *k, int number, const siginfo_t *info)
 {
     bool is_passed = number == SIGINT || number == SIGTERM || (number == SIGHUP && !process_is_nohup());
-    k->ends_all = k->ends_all || is_passed || number == KEEPER_KILL;
+    k->ends_all = k->ends_all || is_passed || number == KEEPER_END || number == KEEPER_KILL;
     if (number == SIGCHLD) {
         keeper_reap(k);
+    } else if (number == KEEPER_END) {
+        keeper_signal_program(k, SIGTERM);
+        keeper_lose_patience(k);
     } else if (number == KEEPER_KILL) {
+        k->is_timed = true;
         keeper_signal_program(k, SIGKILL); /* also where /proc does not show it */
         process_signal_descendants(SIGKILL);
         alarm(1); /* for those that began meanwhile */

@@ -4,9 +4,9 @@
  *   dkvctl -> keeper -> program -> what it has started; orphans become the keeper's (PR_SET_CHILD_SUBREAPER)
  *
  * The keeper passes SIGINT, SIGTERM and SIGHUP on to the program alone, which may want to end its own in good
- * order. If that ends after such a signal, or by any, all that is left gets SIGTERM, and SIGKILL
- * KEEPER_PATIENCE_S later. When nothing is left the keeper ends with the program's exit code (child.h). What
- * a program leaves that ends unasked, a daemon say, is left alone.
+ * order. If that ends after such a signal, or by any, all that is left gets SIGTERM, and 5 s later
+ * SIGKILL. When nothing is left the keeper ends with the program's exit code (child.h). What a program leaves
+ * that ends unasked, a daemon say, is left alone.
  *
  * Rejected: a process group, which would take the terminal from the program or from this process, and which
  * whatever does job control leaves.
@@ -17,10 +17,9 @@
 
 #include <signal.h>
 
-#define KEEPER_PROGRAM    "/proc/self/exe"
-#define KEEPER_PATIENCE_S 5u
-#define KEEPER_KILL       SIGALRM /* to the keeper, also when its parent dies: SIGKILL for all */
-#define KEEPER_PID_BYTES  16u
+#define KEEPER_PROGRAM   "/proc/self/exe"
+#define KEEPER_END       SIGUSR1 /* to the keeper: SIGTERM for the program, and 5 s later SIGKILL for all */
+#define KEEPER_PID_BYTES 16u
 
 /* The arguments of KEEPER_PROGRAM for a keeper of that program; both lists are ended by NULL. To be freed,
  * but not what it points to: argv, and parent, which is filled here. NULL: no memory. */

@@ -162,6 +162,12 @@ int out_no_memory(void)
     return err_exit_code(DKV_NO_MEMORY);
 }
 
+int out_cannot_run(const char *program, int error)
+{
+    out_error("%s cannot be run: %s", program, strerror(error));
+    return error == ENOENT ? 127 : 126;
+}
+
 void table_init(struct table *t, const char *const *headings, size_t columns)
 {
     ensure(columns <= TABLE_COLUMNS_MAX);

@@ -58,6 +58,9 @@ int out_failed(const char *what, const struct reply *rep);
 /* That memory ran out. Returns the exit code. */
 int out_no_memory(void);
 
+/* That a program cannot be run, for that errno. Returns the exit code, which is that of env(1). */
+int out_cannot_run(const char *program, int error);
+
 /* Rows of text under headings. Raw prints tabs and no headings. All zero is an empty table. */
 struct table {
     struct buf cells; /* private: blobs, row by row, the headings first */
