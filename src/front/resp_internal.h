@@ -172,7 +172,7 @@ enum told resp_exec_tell(struct resp_ask *a, const struct reply *reply, const st
 /* A command with the right number of arguments came between MULTI and EXEC: queue it, or say why not. */
 void multi_queue(struct resp_call *call, struct slice request);
 
-/* A read was answered. It may have found a watched key changed. */
+/* A request was answered. It may have found a watched key changed, or changed it. */
 void multi_look(struct resp_multi *multi, const struct request *q, const struct reply *reply);
 
 /* Forget everything: the transaction is over. */

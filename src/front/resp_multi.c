@@ -167,10 +167,10 @@ void multi_look(struct resp_multi *multi, const struct request *q, const struct 
 {
     struct txn_results results;
     struct txn_result result;
-    if (multi->watches == 0 || reply->err != DKV_OK) {
+    if (multi->watches == 0 || (reply->err != DKV_OK && reply->err != DKV_CONDITION)) {
         return;
     }
-    if (q->op == OP_GET) {
+    if (q->key.len > 0 && reply->id != 0) {
         multi_look_at(multi, q->key, reply->id);
     } else if (q->op == OP_MGET && txn_results_init(&results, reply->value) == DKV_OK) {
         struct txn_reader r;
