@@ -27,6 +27,22 @@ void rules_sort(const struct rules *r, uint32_t *handles, uint32_t n, rules_orde
     qsort_r(handles, n, sizeof *handles, rules_compare, &order);
 }
 
+uint32_t rules_rank(const struct rules *r, const uint32_t *handles, uint32_t n, rules_order_fn compare,
+                    const struct fact *fact)
+{
+    uint32_t low = 0;
+    uint32_t high = n; /* the first one that is not before it is in low..high */
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (compare(facts_get(r->facts, handles[middle]), fact) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
 uint32_t *rules_select(const struct rules *r, unsigned kinds, uint32_t *n)
 {
     uint32_t count = facts_count(r->facts);
@@ -114,17 +130,8 @@ static uint32_t rules_writes_up_to(const struct rules *r, uint32_t key, uint64_t
 {
     uint32_t n;
     const uint32_t *writes = rules_writes(r, key, &n);
-    uint32_t low = 0;
-    uint32_t high = n; /* the first one above limit is in low..high */
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (facts_get(r->facts, writes[middle])->id <= limit) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    const struct fact above = {.key = key, .id = limit + 1};
+    return limit == UINT64_MAX ? n : rules_rank(r, writes, n, rules_by_key_and_id, &above);
 }
 
 const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_t limit)

@@ -28,6 +28,10 @@ bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t
 typedef int (*rules_order_fn)(const struct fact *a, const struct fact *b);
 void rules_sort(const struct rules *r, uint32_t *handles, uint32_t n, rules_order_fn compare);
 
+/* How many of the handles, sorted so, come before that fact. */
+uint32_t rules_rank(const struct rules *r, const uint32_t *handles, uint32_t n, rules_order_fn compare,
+                    const struct fact *fact);
+
 /* Handles of all facts of these kinds (BIT() of each), in the order of the history; *n of them. NULL with
  * *n > 0 or otherwise: no memory. Free with mem_free(). */
 uint32_t *rules_select(const struct rules *r, unsigned kinds, uint32_t *n);

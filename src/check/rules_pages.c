@@ -83,17 +83,8 @@ static uint32_t *page_select_news(const struct rules *r, uint32_t *count)
 static const struct fact *page_last_read(const struct page_look *l, uint32_t key)
 {
     const struct fact asked = {.key = key, .ret = l->page->call};
-    uint32_t low = 0;
-    uint32_t high = l->news_count; /* the first one that is not before it is in low..high */
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (rules_by_key_and_return(facts_get(l->rules->facts, l->news[middle]), &asked) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    const struct fact *read = low == 0 ? NULL : facts_get(l->rules->facts, l->news[low - 1]);
+    uint32_t before = rules_rank(l->rules, l->news, l->news_count, rules_by_key_and_return, &asked);
+    const struct fact *read = before == 0 ? NULL : facts_get(l->rules->facts, l->news[before - 1]);
     return read != NULL && read->key == key ? read : NULL;
 }
 

@@ -63,17 +63,8 @@ static int rules_by_watcher_and_key(const struct fact *a, const struct fact *b)
 /* Was this change heard by this client? events are sorted by client, key and id. */
 static bool watch_heard(const struct rules *r, const uint32_t *events, uint32_t n, const struct fact *change)
 {
-    uint32_t low = 0;
-    uint32_t high = n;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (rules_by_watcher_and_key(facts_get(r->facts, events[middle]), change) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low < n && rules_by_watcher_and_key(facts_get(r->facts, events[low]), change) == 0;
+    uint32_t at = rules_rank(r, events, n, rules_by_watcher_and_key, change);
+    return at < n && rules_by_watcher_and_key(facts_get(r->facts, events[at]), change) == 0;
 }
 
 static void watch_check_change(struct rules *r, const struct fact_watch *w, const struct fact *write,
