@@ -1,7 +1,7 @@
-/* resp_order.h - the commands of one connection take effect as if each began when the one before was over.
+/* resp_order.h - the commands of one connection about one key take effect one after the other.
  *
  * A client that sends many at once expects that each sees what those before it did. Most are about different
- * keys or only read, so they can be under way together. What could be told apart waits:
+ * keys or only read, so they can be under way together. The others wait:
  *
  *   up to ORDER_KEYS_MAX keys   for former commands about any of them, unless both only read
  *   more, or all there are      until no former command is under way, or none that writes if it only reads;
@@ -13,7 +13,7 @@
  * ORDER_KEYS_MAX keys are not compared at all.
  *
  * Each waits for former ones alone, so nobody waits for ever. Plain writes to one key that wait already go on
- * as one (resp_bundle.h). Other clients may see two commands about different keys in the other order. */
+ * as one (resp_bundle.h). Two commands without a common key take effect in any order, reads too. */
 #ifndef DKV_FRONT_RESP_ORDER_H
 #define DKV_FRONT_RESP_ORDER_H
 
