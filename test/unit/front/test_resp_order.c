@@ -2,6 +2,7 @@
  * simulated cluster lose sight of each other. */
 #include "base/mem.h"
 #include "base/rng.h"
+#include "front/router_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/guest.h"
 #include "unit/front/suites.h"
@@ -75,6 +76,41 @@ START_TEST(of_reads_sent_at_once_none_is_older_than_one_before_it)
 END_TEST
 
 static const struct {
+    const char *twice;
+    dkv_err before; /* what a replica says as of index 1, with no value */
+    const char *heard;
+} reads[] = {
+    {"GET k\r\nGET k\r\n", DKV_OK, "$3 new $3 new"},
+    {"GET k\r\nGET k\r\n", DKV_NOT_FOUND, "$3 new $3 new"},
+    {"MGET k j\r\nMGET j k\r\n", DKV_OK, "*2 $3 new $1 v *2 $1 v $3 new"},
+};
+
+/* The test takes the second read from the router and answers it, before or after the first has its answer. */
+START_TEST(a_read_that_is_older_than_the_one_before_it_is_asked_again)
+{
+    const bool is_late = _i % 2 == 1;
+    struct world *w = running(1, 1);
+    struct link *fresh = &w->hosts[1].router->fresh;
+    struct hall hall;
+    struct guest guest;
+    hall_open(&hall, w, 1);
+    guest_call(&guest, &hall);
+    ck_assert_str_eq(guest_ask(&guest, "MSET k new j v"), "+OK");
+    guest.at_door->events->on_data(guest.at_door, slice_str(reads[_i / 2].twice));
+    ck_assert_ptr_ne(fresh->prev, fresh->next);
+    struct router_call *second = CONTAINER(fresh->prev, struct router_call, link);
+    list_remove(&second->link);
+    hall_pass(&hall, is_late ? 200 : 0);
+    ck_assert((guest.heard.len > 0) == is_late);
+    router_answer(second, &(struct reply){.err = reads[_i / 2].before, .index = 1});
+    ck_assert_str_eq(guest_hear(&guest), reads[_i / 2].heard);
+    guest_fini(&guest);
+    hall_close(&hall);
+    world_free(w);
+}
+END_TEST
+
+static const struct {
     const char *even;
     const char *odd;
     bool has_key; /* else each is about another one */
@@ -117,6 +153,8 @@ Suite *resp_order_suite(void)
     TCase *t = tcase_create("resp_order");
     tcase_set_timeout(t, 60);
     tcase_add_loop_test(t, of_reads_sent_at_once_none_is_older_than_one_before_it, 0, 6);
+    tcase_add_loop_test(t, a_read_that_is_older_than_the_one_before_it_is_asked_again, 0,
+                        2 * (sizeof reads / sizeof reads[0]));
     tcase_add_loop_test(t, many_commands_sent_at_once_take_no_longer_than_a_few, 0,
                         sizeof streams / sizeof streams[0]);
     suite_add_tcase(s, t);
