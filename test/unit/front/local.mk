@@ -21,6 +21,7 @@ test_front_SOURCES = \
 	test/unit/front/test_drift.c \
 	test/unit/front/test_elections.c \
 	test/unit/front/test_flood.c \
+	test/unit/front/test_follower.c \
 	test/unit/front/test_http.c \
 	test/unit/front/test_http_head.c \
 	test/unit/front/test_http_watch.c \
