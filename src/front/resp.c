@@ -2,9 +2,9 @@
  * to theirs. */
 #include "front/resp_internal.h"
 
-#include "base/hash.h"
 #include "base/log.h"
 #include "front/router_internal.h"
+#include "topo/ring.h"
 
 #define SAYS_ARGS_MAX 1024u /* of a command that is answered at once: nobody else is, meanwhile */
 
@@ -109,7 +109,7 @@ bool resp_take_keys(struct resp_ask *a, const struct resp_out *out)
             return false;
         }
         if (i / step < a->turn.keys) {
-            a->keys[i / step].hash = hash64(key);
+            a->keys[i / step].hash = ring_position(key);
         }
     }
     return true;

@@ -1,7 +1,7 @@
-/* resp_bundle.h - plain writes of one connection to one key, as one log entry.
+/* resp_bundle.h - plain writes of one connection to one key or tag, as one log entry.
  *
- * Commands about one key take effect one after the other, so each would wait for the one before it to be on
- * the disks of a majority. Those that wait already are put into one transaction, whose results are theirs. */
+ * Such commands take effect one after the other, so each would wait for the one before it to be on the disks
+ * of a majority. Those that wait already are put into one transaction, whose results are theirs. */
 #ifndef DKV_FRONT_RESP_BUNDLE_H
 #define DKV_FRONT_RESP_BUNDLE_H
 

@@ -14,8 +14,8 @@
 #include "front/resp_bundle.h"
 #include "front/resp_internal.h"
 
-#include "base/hash.h"
 #include "base/reader.h"
+#include "topo/ring.h"
 
 /* What is kept for EXEC: of a connection, room for the longest command; of all connections of a node, which
  * may never send it. Over that, whoever keeps little goes on. */
@@ -439,7 +439,7 @@ static bool exec_take_key(void *ctx, struct slice key)
 {
     struct resp_ask *a = ctx;
     ensure(a->asked < a->turn.keys);
-    a->keys[a->asked++].hash = hash64(key);
+    a->keys[a->asked++].hash = ring_position(key);
     return true;
 }
 

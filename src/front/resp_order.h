@@ -1,7 +1,8 @@
-/* resp_order.h - the commands of one connection about one key take effect one after the other.
+/* resp_order.h - the commands of one connection about one key or tag take effect one after the other.
  *
  * A client that sends many at once expects that each sees what those before it did. Most are about different
- * keys or only read, so they can be under way together. The others wait:
+ * keys or only read, so they can be under way together. Keys with one {tag} count as one key here, for Redis
+ * Cluster keeps the order within a slot. The others wait:
  *
  *   up to ORDER_KEYS_MAX keys   for former commands about any of them, unless both only read
  *   more, or all there are      until no former command is under way, or none that writes if it only reads;
@@ -13,7 +14,9 @@
  * ORDER_KEYS_MAX keys are not compared at all.
  *
  * Each waits for former ones alone, so nobody waits for ever. Plain writes to one key that wait already go on
- * as one (resp_bundle.h). Two commands without a common key take effect in any order, reads too. */
+ * as one (resp_bundle.h). Two commands without a common key take effect in any order, reads too.
+ *
+ * Rejected: one order for all keys. Each command would wait for the write before it to be on the disks. */
 #ifndef DKV_FRONT_RESP_ORDER_H
 #define DKV_FRONT_RESP_ORDER_H
 
@@ -41,7 +44,7 @@ void order_fini(struct resp_keys *keys);
 struct resp_key {
     struct link link; /* in its bucket, in the order of asking; none: the command has the key twice */
     struct resp_ask *ask;
-    uint64_t hash;
+    uint64_t hash;  /* its position on the ring */
     bool is_free;   /* no former command is in the way */
     uint64_t index; /* of the log: a former read saw the key's shard as of then; 0: none was under way */
 };

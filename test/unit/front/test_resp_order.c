@@ -82,6 +82,7 @@ static const struct {
 } reads[] = {
     {"GET k\r\nGET k\r\n", DKV_OK, "$3 new $3 new"},
     {"GET k\r\nGET k\r\n", DKV_NOT_FOUND, "$3 new $3 new"},
+    {"GET j\r\nGET {j}k\r\n", DKV_OK, "$1 v $3 new"},
     {"MGET k j\r\nMGET j k\r\n", DKV_OK, "*2 $3 new $1 v *2 $1 v $3 new"},
 };
 
@@ -95,7 +96,7 @@ START_TEST(a_read_that_is_older_than_the_one_before_it_is_asked_again)
     struct guest guest;
     hall_open(&hall, w, 1);
     guest_call(&guest, &hall);
-    ck_assert_str_eq(guest_ask(&guest, "MSET k new j v"), "+OK");
+    ck_assert_str_eq(guest_ask(&guest, "MSET k new j v {j}k new"), "+OK");
     guest.at_door->events->on_data(guest.at_door, slice_str(reads[_i / 2].twice));
     ck_assert_ptr_ne(fresh->prev, fresh->next);
     struct router_call *second = CONTAINER(fresh->prev, struct router_call, link);
@@ -110,6 +111,33 @@ START_TEST(a_read_that_is_older_than_the_one_before_it_is_asked_again)
 }
 END_TEST
 
+static const char *const flags[] = {"SET {t}flag 1", "MSET {t}flag 1 {t}more 1",
+                                    "MULTI\nSET {t}flag 1\nEXEC"};
+
+/* The last write of the data has to wait for the first; the flag must not pass it. */
+START_TEST(writes_of_keys_with_one_tag_keep_their_order)
+{
+    struct world *w = running(3, 4);
+    struct hall hall;
+    struct guest guest;
+    struct asked data;
+    struct asked flag;
+    char lines[128];
+    hall_open(&hall, w, 1);
+    guest_call(&guest, &hall);
+    snprintf(lines, sizeof lines, "SET {t}data 1\nGETSET {t}data 2\n%s\n", flags[_i]);
+    guest_send_text(&guest, lines);
+    guest_hear(&guest);
+    ask(w, 2, &(struct request){.op = OP_GET, .key = slice_str("{t}data")}, &data);
+    ask(w, 2, &(struct request){.op = OP_GET, .key = slice_str("{t}flag")}, &flag);
+    ck_assert_str_eq(data.value, "2");
+    ck_assert_uint_gt(flag.reply.id, data.reply.id);
+    guest_fini(&guest);
+    hall_close(&hall);
+    world_free(w);
+}
+END_TEST
+
 static const struct {
     const char *even;
     const char *odd;
@@ -117,8 +145,8 @@ static const struct {
 } streams[] = {
     {"MGET 1 2 3 4", "GET 1", true},  /* the former takes longer */
     {"INCR text", "INCR text", true}, /* none can be done */
-    {"SETNX text a", "SETNX text b", true},
-    {"PERSIST", "PERSIST", false},
+    {"SETNX text a", "SETNX text b", true}, {"PERSIST ", "PERSIST ", false},
+    {"INCR {t}", "DEL {t}", false},         {"GET {t}", "EXISTS {t}", false},
 };
 
 /* Each alone would take a round to the disks or more, one after the other seconds. */
@@ -133,7 +161,7 @@ START_TEST(many_commands_sent_at_once_take_no_longer_than_a_few)
     for (int i = 0; i < 1000; i++) {
         char command[32];
         const char *said = i % 2 == 0 ? streams[_i].even : streams[_i].odd;
-        snprintf(command, sizeof command, "%s %d", said, i);
+        snprintf(command, sizeof command, "%s%d", said, i);
         guest_command(&guest, streams[_i].has_key ? said : command);
     }
     const uint64_t begin = w->now_ms;
@@ -155,6 +183,7 @@ Suite *resp_order_suite(void)
     tcase_add_loop_test(t, of_reads_sent_at_once_none_is_older_than_one_before_it, 0, 6);
     tcase_add_loop_test(t, a_read_that_is_older_than_the_one_before_it_is_asked_again, 0,
                         2 * (sizeof reads / sizeof reads[0]));
+    tcase_add_loop_test(t, writes_of_keys_with_one_tag_keep_their_order, 0, sizeof flags / sizeof flags[0]);
     tcase_add_loop_test(t, many_commands_sent_at_once_take_no_longer_than_a_few, 0,
                         sizeof streams / sizeof streams[0]);
     suite_add_tcase(s, t);
