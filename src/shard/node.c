@@ -47,10 +47,16 @@ bool node_hosts(const struct node *n, uint32_t node, uint32_t group, uint64_t re
     return r != NULL && r->node == node;
 }
 
+/* The flag is cleared only by the message behind the one that brought the vote. */
+static bool node_moves_in(const struct seat *seat)
+{
+    return seat->moves_in && (seat->replica == NULL || !replica_votes(seat->replica));
+}
+
 void node_count_move(struct node *n, uint32_t shard, size_t bytes)
 {
     struct seat *seat = node_seat(n, shard);
-    seat->moves_in = seat->moves_in && !replica_votes(seat->replica);
+    seat->moves_in = node_moves_in(seat);
     n->moved_bytes += seat->moves_in ? bytes : 0;
 }
 
@@ -493,7 +499,7 @@ bool node_is_voting(const struct node *n)
 bool node_is_filling(const struct node *n, uint32_t *shard)
 {
     for (uint32_t i = 0; n->join.life > 1 && i < n->seat_count; i++) {
-        if (n->seats[i].moves_in) {
+        if (node_moves_in(&n->seats[i])) {
             *shard = n->seats[i].shard;
             return true;
         }
@@ -549,7 +555,7 @@ bool node_is_in_doubt(struct node *n, uint32_t shard)
 struct replica *node_reader(struct node *n, uint32_t shard)
 {
     struct replica *r = node_replica(n, shard);
-    return r == NULL || node_seat(n, shard)->moves_in || replica_in_doubt(r) ? NULL : r;
+    return r == NULL || node_moves_in(node_seat(n, shard)) || replica_in_doubt(r) ? NULL : r;
 }
 
 uint32_t node_leader(const struct node *n, uint32_t shard)

@@ -293,7 +293,7 @@ START_TEST(a_node_whose_disk_was_lost_comes_back_with_all_data)
 }
 END_TEST
 
-START_TEST(a_replica_that_is_being_filled_is_not_read)
+START_TEST(a_replica_that_is_being_filled_is_not_read_until_it_votes)
 {
     struct world *w = running(3, 1);
     struct request r = replace("n3");
@@ -311,12 +311,16 @@ START_TEST(a_replica_that_is_being_filled_is_not_read)
     for (uint64_t end = w->now_ms + 5000; !node_is_voting(n);) {
         ck_assert(world_step(w, end));
     }
-    ck_assert(node_is_filling(n, &shard));
-    ck_assert_ptr_null(node_reader(n, 1));
-    wait_for_members(w);
-    pass_ms(w, WORLD_ELECTION_MS);
+    for (uint64_t end = w->now_ms + 5000;
+         !replica_votes(node_replica(n, META_GROUP)) || !replica_votes(node_replica(n, 1));) {
+        ck_assert(node_is_filling(n, &shard));
+        ck_assert((node_reader(n, 1) != NULL) == replica_votes(node_replica(n, 1)));
+        ck_assert(world_step(w, end));
+    }
     ck_assert(!node_is_filling(n, &shard));
     ck_assert_ptr_nonnull(node_reader(n, 1));
+    wait_for_members(w);
+    pass_ms(w, WORLD_ELECTION_MS);
     ck_assert(group_members(replica_group(node_replica(n, 1)), &m, &index));
     ck_assert_uint_eq(m.epoch, 2); /* so that a leader with the older map does not undo it */
     world_free(w);
@@ -741,7 +745,7 @@ Suite *cluster_suite(void)
     tcase_add_test(t, garbage_is_no_map_of_a_newer_program);
     tcase_add_test(t, a_frame_that_makes_no_sense_is_counted_or_ignored);
     tcase_add_test(t, a_reply_counts_only_from_the_node_that_was_asked_and_for_the_request_it_names);
-    tcase_add_test(t, a_replica_that_is_being_filled_is_not_read);
+    tcase_add_test(t, a_replica_that_is_being_filled_is_not_read_until_it_votes);
     suite_add_tcase(s, t);
     return s;
 }
