@@ -91,7 +91,7 @@ static bool comeback_look(struct ctl *ctl, struct status_view *s, struct slice n
     }
     for (uint32_t i = 0; i < s->count; i++) {
         if (status_view_at(s, i, &v)) {
-            all = all && v.leader.len > 0;
+            all = all && v.leads;
             comeback_add(c, &v, node);
         }
     }

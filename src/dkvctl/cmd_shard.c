@@ -50,7 +50,7 @@ int cmd_shard_list(struct ctl *ctl, int argc, char **argv)
 
 /* ---- show --------------------------------------------------------------------------------------------- */
 
-/* As the leader knows it; NULL: it does not, or nobody leads. */
+/* NULL: it is none, or that is not known. */
 static const struct shard_member *shard_find_member(const struct shard_view *v, struct slice node)
 {
     for (size_t i = 0; i < v->member_count; i++) {
@@ -81,9 +81,9 @@ static void shard_show_row(struct table *t, const struct shard_view *v, struct s
         table_printf(t, "-");
         table_printf(t, "-");
     } else {
-        table_put(t, slice_eq(v->leader, node) ? slice_str("leader") : m->role);
-        table_printf(t, "%" PRIu64, m->match);
-        table_printf(t, "%" PRIu64, v->last > m->match ? v->last - m->match : 0);
+        table_put(t, v->leads && slice_eq(v->leader, node) ? slice_str("leader") : m->role);
+        table_put_figure(t, m->match, v->leads);
+        table_put_figure(t, v->last > m->match ? v->last - m->match : 0, v->leads);
     }
     table_printf(t, "%s", v->id == 0 ? "-" : shard_state(v, node)); /* the cluster map is not compared */
 }

@@ -154,7 +154,7 @@ static bool leaders_leaves_quorum(struct node *n, const struct status_view *s, u
     struct shard_view v;
     size_t voters = 0;
     size_t up = 0;
-    if (!status_view_find(s, shard, &v)) {
+    if (!status_view_find(s, shard, &v) || !v.leads) {
         return false;
     }
     for (size_t i = 0; i < v.member_count; i++) {

@@ -6,11 +6,11 @@
 #include "proto/pack.h"
 #include "shard/drift.h"
 
-/* A member of a shard's group, as the leader knows it. */
+/* A member of a shard's group. */
 struct row_member {
     uint64_t replica;
     uint64_t role;  /* enum member_role */
-    uint64_t match; /* known to have the log up to here */
+    uint64_t match; /* known to have the log up to here; 0 but in a leader's row */
 };
 
 /* What a node knows of the state of its own replica (shard/drift.h). */
@@ -35,7 +35,7 @@ struct row {
     uint64_t lag; /* entries the slowest follower is behind, as its leader knows */
     uint64_t keys;
     uint64_t bytes;
-    struct row_member members[REPLICAS_MAX]; /* in a leader's row only */
+    struct row_member members[REPLICAS_MAX]; /* none while a change is not known to be committed */
     uint32_t member_count;
     uint64_t undecided;                    /* 1, in a leader's row: states differ, and no majority is equal */
     struct row_check checks[REPLICAS_MAX]; /* of all nodes that answered; a node's own row has its own */
@@ -80,12 +80,12 @@ static void row_members(struct replica *r, struct row *row)
 {
     struct members members = {.n = 0};
     uint64_t index = 0;
-    if (replica_status(r)->role != ROLE_LEADER || !group_members(replica_group(r), &members, &index)) {
+    if (!group_members(replica_group(r), &members, &index)) {
         return;
     }
     row->member_count = (uint32_t)members.n;
     for (size_t i = 0; i < members.n; i++) {
-        uint64_t match = replica_status(r)->last;
+        uint64_t match = replica_status(r)->role == ROLE_LEADER ? replica_status(r)->last : 0;
         if (members.at[i].id != replica_self(r) && !group_match(replica_group(r), members.at[i].id, &match)) {
             match = 0;
         }

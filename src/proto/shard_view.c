@@ -133,12 +133,12 @@ struct json *shard_figure_json(const struct shard_view *v, uint64_t figure)
     return v->known ? json_new_number(figure) : json_new_null();
 }
 
-static struct json *shard_member_json(const struct shard_member *m)
+static struct json *shard_member_json(const struct shard_view *v, const struct shard_member *m)
 {
     struct json *member = json_new_object();
     json_set(member, "node", shard_name_json(m->node));
     json_set(member, "role", json_new_bytes(m->role));
-    json_set(member, "match", json_new_number(m->match));
+    json_set(member, "match", v->leads ? json_new_number(m->match) : json_new_null());
     return member;
 }
 
@@ -195,7 +195,7 @@ struct json *shard_view_json(const struct shard_view *v)
     json_set(shard, "bytes", shard_figure_json(v, v->bytes));
     json_set(shard, "replicas", shard_replicas_json(v));
     for (size_t i = 0; i < v->member_count; i++) {
-        json_add(members, shard_member_json(&v->members[i]));
+        json_add(members, shard_member_json(v, &v->members[i]));
     }
     json_set(shard, "members", members);
     shard_checks_json(shard, v);

@@ -13,7 +13,7 @@ struct reply;
 struct shard_member {
     struct slice node; /* empty: of no node any more */
     struct slice role; /* "voter", "standby" or "spare" */
-    uint64_t match;    /* it is known to have the log up to here */
+    uint64_t match;    /* it is known to have the log up to here; says nothing unless the leader answered */
 };
 
 /* What a node knows of its replica's state (dkvd's --drift-check). */
@@ -39,7 +39,7 @@ struct shard_view {
     uint64_t bytes;
     struct slice replicas[REPLICAS_MAX];
     size_t replica_count;
-    struct shard_member members[REPLICAS_MAX]; /* as the leader knows them; none: nobody leads */
+    struct shard_member members[REPLICAS_MAX]; /* none: they are changing, or nobody knows */
     size_t member_count;
     bool undecided;                          /* states differ, and no majority of them is equal */
     struct shard_check checks[REPLICAS_MAX]; /* of the nodes that answered */

@@ -1,5 +1,6 @@
 /* test_moments.c - requests that begin at every millisecond of a change of leader, at every node; and writes
  * at a replica that must not, or cannot, see them through. */
+#include "proto/shard_view.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
@@ -139,6 +140,51 @@ START_TEST(everything_is_served_at_any_moment_of_a_failover)
         ask_everything(w, node_as((enum part)_i, dead), after_ms);
         world_start(w, dead);
     }
+    world_free(w);
+}
+END_TEST
+
+static void three_vote(struct router_call *call, const struct reply *reply)
+{
+    struct status_view s = {0};
+    struct shard_view v;
+    ck_assert_int_eq(status_view_read(&s, reply), DKV_OK);
+    ck_assert(status_view_find(&s, SHARD, &v));
+    ck_assert_uint_eq(v.member_count, 3);
+    for (size_t i = 0; i < v.member_count; i++) {
+        ck_assert(slice_eq(v.members[i].role, slice_str("voter")));
+    }
+    status_view_fini(&s);
+    asked_done(call, reply);
+}
+
+static void ask_who_votes(struct world *w, uint32_t node)
+{
+    struct asked a = {.call = {.request = {.op = OP_STATUS, .timeout_ms = 200}, .cb = three_vote}};
+    router_submit(w->hosts[node].router, &a.call);
+    for (uint64_t end = w->now_ms + 200; !a.done;) {
+        ck_assert(world_step(w, end));
+    }
+}
+
+START_TEST(status_tells_who_votes_at_any_moment_of_a_hand_over)
+{
+    struct world *w = running_slowly();
+    for (unsigned after_ms = 0; after_ms < HAND_OVER_MS; after_ms++) {
+        uint32_t from = begin_hand_over(w);
+        pass_ms(w, after_ms);
+        ask_who_votes(w, node_as((enum part)_i, from));
+    }
+    world_free(w);
+}
+END_TEST
+
+START_TEST(status_tells_who_votes_when_the_leader_is_late)
+{
+    struct world *w = running_slowly();
+    uint32_t leader = settled_leader(w);
+    w->hosts[leader].pause_until = w->now_ms + FREEZE_MS;
+    ask_who_votes(w, node_as((enum part)_i, leader));
     world_free(w);
 }
 END_TEST
@@ -435,6 +481,8 @@ Suite *moments_suite(void)
     tcase_set_timeout(t, 120);
     tcase_add_loop_test(t, everything_is_served_at_any_moment_of_a_hand_over, 0, PARTS);
     tcase_add_loop_test(t, everything_is_served_at_any_moment_of_a_failover, 0, OLD_LEADER);
+    tcase_add_loop_test(t, status_tells_who_votes_at_any_moment_of_a_hand_over, 0, PARTS);
+    tcase_add_loop_test(t, status_tells_who_votes_when_the_leader_is_late, 0, OLD_LEADER);
     tcase_add_loop_test(t, a_transfer_has_the_last_word_at_any_moment_of_a_hand_over, 0, PARTS);
     tcase_add_loop_test(t, a_new_leader_says_in_time_that_a_node_is_silent, 0, 2);
     tcase_add_test(t, a_new_leader_of_the_map_cuts_no_request_short);
