@@ -75,14 +75,16 @@ static void comeback_add(struct comeback *c, const struct shard_view *v, struct 
     c->done += belongs && done;
 }
 
-/* False: nobody answered, or not all shards have a leader that could tell. */
-static bool comeback_look(struct ctl *ctl, struct status_view *s, struct slice node, struct comeback *c)
+/* False: nobody answered, or not all shards have a leader that could tell; or the map was older than epoch,
+ * and so took the node's former replicas for its own. */
+static bool comeback_look(struct ctl *ctl, struct status_view *s, struct slice node, uint64_t epoch,
+                          struct comeback *c)
 {
     struct reply rep;
     struct shard_view v;
     *c = (struct comeback){0};
     session_renew(ctl);
-    if (session_status(ctl, s, &rep) != DKV_OK) {
+    if (session_status(ctl, s, &rep) != DKV_OK || s->epoch < epoch) {
         return false;
     }
     bool all = status_view_meta(s, &v);
@@ -99,7 +101,7 @@ static bool comeback_look(struct ctl *ctl, struct status_view *s, struct slice n
 }
 
 /* Until every replica of that node is a voter that has caught up. */
-static int replace_wait(struct ctl *ctl, struct slice node, uint64_t limit_ms)
+static int replace_wait(struct ctl *ctl, struct slice node, uint64_t epoch, uint64_t limit_ms)
 {
     struct status_view s = {0};
     struct comeback c = {0};
@@ -107,7 +109,7 @@ static int replace_wait(struct ctl *ctl, struct slice node, uint64_t limit_ms)
     uint64_t end_us = session_now_us() + limit_ms * 1000;
     bool done = false;
     while (!done && (limit_ms == 0 || session_now_us() < end_us)) {
-        bool known = comeback_look(ctl, &s, node, &c);
+        bool known = comeback_look(ctl, &s, node, epoch, &c);
         done = known && c.groups > 0 && c.done == c.groups;
         if (known && c.done != told) {
             told = c.done;
@@ -167,5 +169,5 @@ int cmd_member_replace(struct ctl *ctl, int argc, char **argv)
     out_note(ctl, "start %s with an empty data directory now: it gets its data from the other nodes",
              argv[1]);
     out_flush();
-    return wait ? replace_wait(ctl, node, limit_ms) : 0;
+    return wait ? replace_wait(ctl, node, rep.epoch, limit_ms) : 0;
 }

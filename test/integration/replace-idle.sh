@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# member replace --wait does not take a node's former replicas for its new ones. They have all of a shard that nobody writes
+# to, and the node that is asked may not have the new map yet.
+source "$(dirname "$0")/../lib/cluster.sh"
+source "$(dirname "$0")/../lib/disk.sh"
+command -v strace >/dev/null || { echo "  NOT SHOWN: needs strace" && exit 77; }
+NODES=4 SHARDS=2 # n4 has a replica of shard 2 alone, and does not lead it
+cluster_init "$@"
+cluster_start
+cluster_wait_spread
+
+has_all() { [[ $(look shard show 2 | awk '$1 == "n4" { print $4 }') == 0 ]]; }
+is_missed() { [[ $(ctl_at n1 member list -o json) == *'"name":"n4"'*'"up":false'* ]]; }
+
+wait_until 20 "n4 to have all" has_all
+wait_until 20 "n1 to lead group 0" quiet look leader transfer 0 n1
+node_kill n4
+wait_until 20 "n4 to be missed" is_missed
+disk_slow n2 200 # it acts upon a map when that is on its disk
+expect 5 ctl_at n2 -q member replace n4 --wait --wait-limit 1s
+[[ $OUT == OK && $ERR == *'replicas have caught up'* ]] || fail "--wait-limit: $OUT $ERR"
