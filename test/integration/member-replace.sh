@@ -34,11 +34,16 @@ replace_and_wait() {
     expect 2 ctl_but n3 member replace n3
 }
 
-# Every shard has n3 as a voter, and n3 has all that is committed. SEEN: the last answer; a moment later all may be well.
+# Every shard has n3 as a voter, and n3 serves its data. The reads are stale ones, which a node passes on only while it is being
+# filled: a linearizable one also when the leader is late. SEEN: the last answer; a moment later all may be well.
 n3_is_back() {
+    local shard
     SEEN=$(ctl -t 2s status -o json 2>&1) || return 1
     (($(grep -o '"node":"n3","role":"voter"' <<<"$SEEN" | wc -l) == SHARDS)) || return 1
-    SEEN=$(ctl_at n3 -t 2s -o json get --meta "${KEY_OF[1]}" 2>&1) && [[ $(json_field node <<<"$SEEN") == n3 ]]
+    for shard in "${!KEY_OF[@]}"; do
+        SEEN=$(ctl_at n3 -c stale -o json get --meta "${KEY_OF[$shard]}" 2>&1) || return 1
+        [[ $(json_field node <<<"$SEEN") == n3 && $(json_field value <<<"$SEEN") == "value-$shard" ]] || return 1
+    done
 }
 
 # Bytes that came to that node because a map moved replicas there.
@@ -87,6 +92,7 @@ rm -rf "${DIR:?}/n3"
 mv "$DIR/second" "$DIR/n3"
 node_start n3
 wait_until 30 "n3 to be back" n3_is_back
+wait_until 30 "n3 to have caught up" serves_itself n3 "${KEY_OF[1]}"
 writes_go_on
 [[ $(moved n3) == 0 ]] || fail "what n3 had missed counts as moved: $(moved n3) bytes"
 
