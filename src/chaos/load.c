@@ -390,7 +390,7 @@ static dkv_err load_sweep_shard(const struct load *l, uint32_t shard, struct sli
 
 dkv_err load_sweep(const struct load *l)
 {
-    static const char *const around[][2] = {{"", "/"}, {"{", "}/"}, {"pulse/", "/"}}; /* as trace.c does */
+    static const char *const around[][2] = {{"", "/"}, {"{", "}/"}, {"pulse/", "/"}}; /* see trace_begin.c */
     dkv_err err = DKV_OK;
     for (size_t i = 0; i < sizeof around / sizeof around[0]; i++) {
         char prefix[KEY_BYTES_MAX];

@@ -4,4 +4,5 @@ libchaos_a_SOURCES = \
 	src/chaos/load.c src/chaos/load.h \
 	src/chaos/schedule.c src/chaos/schedule.h \
 	src/chaos/relay.c src/chaos/relay.h \
-	src/chaos/trace.c src/chaos/trace.h src/chaos/trace_next.c
+	src/chaos/trace.c src/chaos/trace.h src/chaos/trace_internal.h \
+	src/chaos/trace_begin.c src/chaos/trace_next.c

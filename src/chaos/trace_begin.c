@@ -1,0 +1,270 @@
+/* trace_begin.c - the requests of a recorder's clients: which keys, values and promises they choose. */
+#include "chaos/trace_internal.h"
+
+#include "proto/txn.h"
+#include "topo/ring.h"
+
+#include <inttypes.h>
+
+static void trace_key(struct tracer *t, struct buf *key)
+{
+    buf_reset(key);
+    buf_printf(key, "%s/k/%" PRIu64, t->trace->prefix, rng_below(&t->trace->rng, t->trace->keys));
+}
+
+void trace_account(const struct trace *tr, uint64_t number, struct buf *key)
+{
+    buf_reset(key);
+    buf_printf(key, "{%s}/bank/%" PRIu64, tr->prefix, number);
+}
+
+static void trace_lock_name(const struct trace *tr, struct buf *name)
+{
+    buf_reset(name);
+    buf_printf(name, "{%s}/lock", tr->prefix);
+}
+
+/* A value nobody else writes, so that every read tells which write it saw. */
+static void trace_value(struct tracer *t)
+{
+    buf_reset(&t->value);
+    buf_printf(&t->value, "c%" PRIu32 "-%" PRIu64, t->number, t->called);
+}
+
+static void trace_put_compare(struct buf *out, struct slice key, uint64_t id)
+{
+    struct txn_compare c = {.key = key, .condition = CONDITION_ID, .number = id};
+    txn_put_compare(out, &c);
+}
+
+static void trace_put_balance(struct buf *out, struct slice key, int64_t balance)
+{
+    char text[24];
+    int len = snprintf(text, sizeof text, "%" PRId64, balance);
+    txn_put_op(out, &(struct txn_op){.kind = TXN_PUT, .key = key, .value = slice_of(text, (size_t)len)});
+}
+
+static void trace_body_gets(struct buf *body, const struct slice *keys, uint32_t n)
+{
+    txn_put_counts(body, &(struct txn_counts){.then_ops = n});
+    for (uint32_t i = 0; i < n; i++) {
+        txn_put_op(body, &(struct txn_op){.kind = TXN_GET, .key = keys[i]});
+    }
+}
+
+static void trace_make_cas(struct tracer *t)
+{
+    struct txn_compare c = {.key = buf_slice(&t->key), .by_value = true, .value = buf_slice(&t->expected)};
+    if (t->expected.len == 0) {
+        c = (struct txn_compare){.key = buf_slice(&t->key), .condition = CONDITION_ABSENT};
+    }
+    txn_put_counts(&t->body, &(struct txn_counts){.compares = 1, .then_ops = 1});
+    txn_put_compare(&t->body, &c);
+    txn_put_op(&t->body,
+               &(struct txn_op){.kind = TXN_PUT, .key = buf_slice(&t->key), .value = buf_slice(&t->value)});
+}
+
+static void trace_make_transfer_read(struct tracer *t)
+{
+    uint64_t from = rng_below(&t->trace->rng, t->trace->accounts);
+    trace_account(t->trace, from, &t->key);
+    trace_account(t->trace,
+                  (from + 1 + rng_below(&t->trace->rng, t->trace->accounts - 1)) % t->trace->accounts,
+                  &t->other);
+    const struct slice keys[2] = {buf_slice(&t->key), buf_slice(&t->other)};
+    trace_body_gets(&t->body, keys, 2);
+}
+
+static void trace_make_transfer(struct tracer *t)
+{
+    t->delta = 1 + (int64_t)rng_below(&t->trace->rng, 5);
+    txn_put_counts(&t->body, &(struct txn_counts){.compares = 2, .then_ops = 2});
+    trace_put_compare(&t->body, buf_slice(&t->key), t->ids[0]);
+    trace_put_compare(&t->body, buf_slice(&t->other), t->ids[1]);
+    t->balances[0] -= t->delta;
+    t->balances[1] += t->delta;
+    trace_put_balance(&t->body, buf_slice(&t->key), t->balances[0]);
+    trace_put_balance(&t->body, buf_slice(&t->other), t->balances[1]);
+}
+
+static void trace_make_mget(struct tracer *t)
+{
+    trace_key(t, &t->key);
+    trace_key(t, &t->other);
+    const struct slice keys[2] = {buf_slice(&t->key), buf_slice(&t->other)};
+    trace_body_gets(&t->body, keys, slice_eq(keys[0], keys[1]) ? 1 : 2);
+}
+
+static void trace_with_session(struct tracer *t)
+{
+    buf_reset(&t->token);
+    token_encode(&t->session, &t->token);
+    t->call.request.token = buf_slice(&t->token);
+    t->call.request.want_token = true;
+}
+
+/* What the request consists of, kind by kind: its operation, whether it has key, value, body, session. */
+static const struct trace_shape {
+    enum op op;
+    enum consistency consistency;
+    bool key, value, body, session;
+} trace_shapes[] = {
+    [TRACE_PUT] = {OP_PUT, READ_LINEARIZABLE, true, true, false, true},
+    [TRACE_GET] = {OP_GET, READ_LINEARIZABLE, true, false, false, true},
+    [TRACE_SESSION] = {OP_GET, READ_SESSION, true, false, false, true},
+    [TRACE_STALE] = {OP_GET, READ_STALE, true, false, false, false},
+    [TRACE_DELETE] = {OP_DELETE, READ_LINEARIZABLE, true, false, false, true},
+    [TRACE_CAS] = {OP_TXN, READ_LINEARIZABLE, false, false, true, true},
+    [TRACE_INCR] = {OP_INCR, READ_LINEARIZABLE, true, false, false, true},
+    [TRACE_SCAN] = {OP_SCAN, READ_LINEARIZABLE, true, false, false, false},
+    [TRACE_MGET] = {OP_MGET, READ_LINEARIZABLE, false, false, true, false},
+    [TRACE_TRANSFER_READ] = {OP_MGET, READ_LINEARIZABLE, false, false, true, false},
+    [TRACE_TRANSFER] = {OP_TXN, READ_LINEARIZABLE, false, false, true, false},
+    [TRACE_BANK] = {OP_SCAN, READ_LINEARIZABLE, true, false, false, false},
+    [TRACE_LOCK] = {OP_LOCK, READ_LINEARIZABLE, true, false, false, false},
+    [TRACE_FENCED] = {OP_PUT, READ_LINEARIZABLE, true, true, false, false},
+    [TRACE_UNLOCK] = {OP_UNLOCK, READ_LINEARIZABLE, true, false, false, false},
+    [TRACE_WATCH] = {OP_WATCH, READ_LINEARIZABLE, true, false, false, false},
+    [TRACE_PULSE] = {OP_PUT, READ_LINEARIZABLE, true, true, false, false},
+    [TRACE_BACK] = {OP_GET, READ_LINEARIZABLE, true, false, false, false},
+    [TRACE_WATCH_END] = {OP_HELLO, READ_LINEARIZABLE, false, false, false, false},
+};
+
+/* Choose key, value and body. */
+static void trace_choose(struct tracer *t, enum trace_kind kind)
+{
+    struct trace *tr = t->trace;
+    struct request *q = &t->call.request;
+    switch (kind) {
+    case TRACE_PUT:
+    case TRACE_GET:
+    case TRACE_SESSION:
+    case TRACE_STALE:
+    case TRACE_DELETE:
+        trace_key(t, &t->key);
+        break;
+    case TRACE_CAS:
+        trace_make_cas(t); /* the key and value it read last */
+        break;
+    case TRACE_INCR:
+        buf_reset(&t->key);
+        buf_printf(&t->key, "%s/n/%" PRIu64, tr->prefix, rng_below(&tr->rng, tr->keys));
+        t->delta = (int64_t)rng_below(&tr->rng, 9) - 4;
+        q->delta = t->delta;
+        break;
+    case TRACE_SCAN:
+        buf_reset(&t->key);
+        buf_printf(&t->key, "%s/k/", tr->prefix);
+        q->consistency = rng_below(&tr->rng, 2) == 0 ? READ_STALE : READ_LINEARIZABLE;
+        break;
+    case TRACE_MGET:
+        trace_make_mget(t);
+        q->consistency = rng_below(&tr->rng, 2) == 0 ? READ_STALE : READ_LINEARIZABLE;
+        break;
+    case TRACE_TRANSFER_READ:
+        trace_make_transfer_read(t);
+        break;
+    case TRACE_TRANSFER:
+        trace_make_transfer(t);
+        break;
+    case TRACE_BANK:
+        buf_reset(&t->key);
+        buf_printf(&t->key, "{%s}/bank/", tr->prefix);
+        q->consistency = rng_below(&tr->rng, 2) == 0 ? READ_STALE : READ_LINEARIZABLE;
+        break;
+    case TRACE_LOCK:
+    case TRACE_UNLOCK:
+        trace_lock_name(tr, &t->key);
+        q->number = t->fence;
+        q->ttl_ms = kind == TRACE_LOCK ? tr->lease_ms : 0;
+        break;
+    case TRACE_FENCED:
+        buf_reset(&t->key);
+        buf_printf(&t->key, "{%s}/under", tr->prefix);
+        trace_lock_name(tr, &t->other);
+        q->fence = buf_slice(&t->other);
+        /* Leases seldom end under a holder's hands: without old tokens no fence would have to hold. */
+        q->number = t->spent != 0 && rng_below(&tr->rng, 4) == 0 ? t->spent : t->fence;
+        break;
+    case TRACE_WATCH:
+        buf_reset(&t->key);
+        buf_printf(&t->key, "%s/", tr->prefix);
+        q->by_prefix = true;
+        q->token = buf_slice(&t->cursor);
+        q->timeout_ms = (uint32_t)tr->timeout_ms / 5; /* less than any client's patience */
+        break;
+    case TRACE_PULSE: /* its key is as it was made */
+    case TRACE_BACK:
+    case TRACE_WATCH_END:
+        break;
+    }
+}
+
+void trace_begin(struct tracer *t, enum trace_kind kind, uint64_t now)
+{
+    const struct trace_shape *shape = &trace_shapes[kind];
+    struct request *q = &t->call.request;
+    *q = (struct request){
+        .op = shape->op, .consistency = shape->consistency, .timeout_ms = (uint32_t)t->trace->timeout_ms};
+    t->kind = kind;
+    t->called = now;
+    buf_reset(&t->body);
+    if (shape->value || kind == TRACE_CAS) {
+        trace_value(t);
+    }
+    trace_choose(t, kind);
+    q->key = shape->key ? buf_slice(&t->key) : slice_of(NULL, 0);
+    if (shape->value) {
+        q->value = buf_slice(&t->value);
+    } else if (shape->body) {
+        q->value = buf_slice(&t->body);
+    }
+    if (shape->session) {
+        trace_with_session(t);
+    }
+    if (kind == TRACE_STALE && rng_below(&t->trace->rng, 2) == 0) {
+        q->max_stale_ms = 50 + rng_below(&t->trace->rng, 500);
+    }
+}
+
+void trace_pulse_key(struct tracer *t, uint32_t shard)
+{
+    uint32_t i = 0;
+    do {
+        buf_reset(&t->key);
+        buf_printf(&t->key, "pulse/%s/%" PRIu32 "/%" PRIu32, t->trace->prefix, shard, i++);
+    } while (ring_find(t->trace->ring, buf_slice(&t->key)) != shard);
+}
+
+bool trace_back(struct tracer *t, uint64_t i, uint64_t now)
+{
+    const struct trace *tr = t->trace;
+    if (t->part == PART_PULSE) {
+        trace_begin(t, TRACE_BACK, now);
+        return i == 0;
+    }
+    if (i > 2 * tr->keys) {
+        trace_begin(t, TRACE_BANK, now);
+        t->call.request.consistency = READ_LINEARIZABLE;
+        return i == 2 * tr->keys + 1;
+    }
+    buf_reset(&t->key);
+    if (i < 2 * tr->keys) {
+        buf_printf(&t->key, "%s/%s/%" PRIu64, tr->prefix, i < tr->keys ? "k" : "n", i % tr->keys);
+    } else {
+        buf_printf(&t->key, "{%s}/under", tr->prefix);
+    }
+    trace_begin(t, TRACE_BACK, now);
+    return true;
+}
+
+void trace_open_bank(const struct trace *tr, struct buf *body)
+{
+    struct buf key = {0};
+    txn_put_counts(body, &(struct txn_counts){.then_ops = (uint32_t)tr->accounts});
+    for (uint64_t i = 0; i < tr->accounts; i++) {
+        trace_account(tr, i, &key);
+        trace_put_balance(body, buf_slice(&key), TRACE_BALANCE);
+    }
+    buf_fini(&key);
+}
