@@ -86,11 +86,27 @@ static void trace_set_promise(struct json *line, const struct tracer *t)
     }
 }
 
-/* Where it was, and what the session came to. */
+/* What the session was, and what it came to. */
+static void trace_set_session(struct json *line, struct tracer *t)
+{
+    struct token answered = {0};
+    if (!t->call.request.want_token) {
+        return;
+    }
+    bool sound = token_decode(t->call.reply.token, &answered) == DKV_OK;
+    t->trace->failed = t->trace->failed || !sound;
+    trace_set_vector(line, "seen", &t->session);
+    if (!answered.now) {
+        trace_set_vector(line, "token", &answered);
+    }
+    token_fini(&t->session);
+    t->session = answered;
+}
+
+/* Where it was. */
 static void trace_set_places(struct json *line, struct tracer *t)
 {
     const struct reply *rep = &t->call.reply;
-    struct token answered = {0};
     json_set(line, "shard", json_new_number(rep->shard));
     if (rep->id != 0) {
         json_set(line, "id", json_new_number(rep->id));
@@ -100,16 +116,7 @@ static void trace_set_places(struct json *line, struct tracer *t)
         json_set(line, "index", json_new_number(rep->index));
     }
     trace_set_promise(line, t);
-    if (t->call.request.want_token) {
-        bool sound = token_decode(rep->token, &answered) == DKV_OK;
-        t->trace->failed = t->trace->failed || !sound;
-        trace_set_vector(line, "seen", &t->session);
-        if (!answered.now) {
-            trace_set_vector(line, "token", &answered);
-        }
-        token_fini(&t->session);
-        t->session = answered;
-    }
+    trace_set_session(line, t);
 }
 
 static void trace_end_single(struct tracer *t, const char *op, struct json *value, uint64_t now)
@@ -180,48 +187,57 @@ static void trace_add_item(const struct tracer *t, struct json *items, struct sl
     json_add(items, item);
 }
 
-static bool trace_read_scan(const struct tracer *t, struct json *items, struct slice *next)
+static void trace_end_page(struct tracer *t, struct json *line, bool ok, uint64_t now)
+{
+    if (ok) {
+        trace_set_promise(line, t);
+        trace_set_session(line, t);
+    }
+    trace_set_times(line, t, now, ok ? "ok" : "fail");
+    trace_write(t->trace, line);
+}
+
+static bool trace_read_scan(const struct tracer *t, struct json *items, struct buf *next)
 {
     struct pack_doc *doc = pack_doc_new();
     const struct pack_value *page = NULL;
+    struct slice key;
     uint32_t n = 0;
     bool good = doc != NULL && pack_parse(doc, t->call.reply.value, &page) == DKV_OK;
     const struct pack_value *list = good ? pack_find(page, "items") : NULL;
     good = good && pack_get_array(list, &n);
     for (uint32_t i = 0; i < n && good; i++) {
-        struct slice key;
+        const struct pack_value *item = pack_at(list, t->call.request.reverse ? n - 1 - i : i);
         struct slice value;
         uint64_t id = 0;
-        good = pack_get_bytes(pack_at(pack_at(list, i), 0), &key) &&
-               pack_get_bytes(pack_at(pack_at(list, i), 1), &value) &&
-               pack_get_u64(pack_at(pack_at(list, i), 2), &id);
+        good = pack_get_bytes(pack_at(item, 0), &key) && pack_get_bytes(pack_at(item, 1), &value) &&
+               pack_get_u64(pack_at(item, 2), &id);
         if (good) {
             trace_add_item(t, items, key, value, id);
         }
     }
-    if (!good || !pack_get_bytes(pack_find(page, "next"), next)) {
-        *next = slice_of(NULL, 0);
+    if (good && pack_get_bytes(pack_find(page, "next"), &key)) {
+        buf_put(next, key);
     }
     pack_doc_free(doc);
-    return good;
+    return good && buf_ok(next);
 }
 
+/* A page in reverse is told as the one that has the same keys upwards. One that failed ends the scan. */
 static void trace_end_scan(struct tracer *t, uint64_t now)
 {
-    struct slice next = {0};
+    struct buf next = {0};
     struct json *items = json_new_array();
     struct json *line = trace_line(t, "scan", buf_slice(&t->key));
     bool ok = t->call.reply.err == DKV_OK;
+    bool reverse = t->call.request.reverse;
     t->trace->failed = t->trace->failed || (ok && !trace_read_scan(t, items, &next));
     json_set(line, "value", items);
-    if (next.len > 0) {
-        json_set(line, "next", json_new_bytes(next));
-    }
-    if (t->call.request.consistency != READ_LINEARIZABLE) {
-        json_set(line, "consistency", json_new_text("stale"));
-    }
-    trace_set_times(line, t, now, ok ? "ok" : "fail");
-    trace_write(t->trace, line);
+    json_set(line, reverse ? "next" : "from", trace_bytes_or_null(&t->from));
+    json_set(line, reverse ? "from" : "next", trace_bytes_or_null(&next));
+    trace_end_page(t, line, ok, now);
+    buf_fini(&t->from);
+    t->from = next;
 }
 
 static void trace_end_mget(struct tracer *t, uint64_t now)
@@ -239,11 +255,7 @@ static void trace_end_mget(struct tracer *t, uint64_t now)
         }
     }
     json_set(line, "value", items);
-    if (t->call.request.consistency != READ_LINEARIZABLE) {
-        json_set(line, "consistency", json_new_text("stale"));
-    }
-    trace_set_times(line, t, now, ok ? "ok" : "fail");
-    trace_write(t->trace, line);
+    trace_end_page(t, line, ok, now);
 }
 
 /* The two accounts as they are; without both there is no transfer. */
@@ -512,6 +524,7 @@ void tracer_fini(struct tracer *t)
     buf_fini(&t->expected);
     buf_fini(&t->body);
     buf_fini(&t->token);
+    buf_fini(&t->from);
     buf_fini(&t->cursor);
     token_fini(&t->session);
     token_fini(&t->began);

@@ -45,7 +45,7 @@ enum trace_kind {
     TRACE_DELETE,
     TRACE_CAS,
     TRACE_INCR,
-    TRACE_SCAN,
+    TRACE_SCAN, /* one page */
     TRACE_MGET,
     TRACE_TRANSFER_READ, /* two accounts, then */
     TRACE_TRANSFER,      /* money from one to the other, if they are as they were read */
@@ -74,6 +74,8 @@ struct tracer {
     struct buf body;
     struct token session; /* what it has seen */
     struct buf token;     /* the same, encoded: what was sent */
+    struct buf from;      /* scan: where its next page begins; empty: it is over */
+    bool reverse;         /* scan */
     struct token began;   /* watch: where it begins */
     struct buf cursor;    /* watch: where it is */
     uint64_t fence;       /* 0: does not hold the lock */

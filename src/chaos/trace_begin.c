@@ -1,6 +1,7 @@
 /* trace_begin.c - the requests of a recorder's clients: which keys, values and promises they choose. */
 #include "chaos/trace_internal.h"
 
+#include "base/limits.h"
 #include "proto/txn.h"
 #include "topo/ring.h"
 
@@ -103,6 +104,40 @@ static void trace_with_session(struct tracer *t)
     t->call.request.want_token = true;
 }
 
+static uint64_t trace_max_stale(struct tracer *t)
+{
+    return rng_below(&t->trace->rng, 2) == 0 ? 50 + rng_below(&t->trace->rng, 500) : 0;
+}
+
+/* Half of them stay linearizable. */
+static void trace_weaken(struct tracer *t)
+{
+    struct request *q = &t->call.request;
+    uint64_t dice = rng_below(&t->trace->rng, 4);
+    if (dice == 0) {
+        q->consistency = READ_SESSION;
+        trace_with_session(t);
+    } else if (dice == 1) {
+        q->consistency = READ_STALE;
+        q->max_stale_ms = trace_max_stale(t);
+    }
+}
+
+/* The next page of its scan, or the first of a new one. */
+static void trace_make_scan(struct tracer *t)
+{
+    struct trace *tr = t->trace;
+    struct request *q = &t->call.request;
+    if (t->from.len == 0) {
+        buf_reset(&t->key);
+        buf_printf(&t->key, "%s/k/", tr->prefix);
+        t->reverse = rng_below(&tr->rng, 2) == 0;
+    }
+    q->from = buf_slice(&t->from);
+    q->reverse = t->reverse;
+    q->limit = (uint32_t)rng_below(&tr->rng, tr->keys < SCAN_KEYS_MAX ? tr->keys : SCAN_KEYS_MAX);
+}
+
 /* What the request consists of, kind by kind: its operation, whether it has key, value, body, session. */
 static const struct trace_shape {
     enum op op;
@@ -153,13 +188,12 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
         q->delta = t->delta;
         break;
     case TRACE_SCAN:
-        buf_reset(&t->key);
-        buf_printf(&t->key, "%s/k/", tr->prefix);
-        q->consistency = rng_below(&tr->rng, 2) == 0 ? READ_STALE : READ_LINEARIZABLE;
+        trace_make_scan(t);
+        trace_weaken(t);
         break;
     case TRACE_MGET:
         trace_make_mget(t);
-        q->consistency = rng_below(&tr->rng, 2) == 0 ? READ_STALE : READ_LINEARIZABLE;
+        trace_weaken(t);
         break;
     case TRACE_TRANSFER_READ:
         trace_make_transfer_read(t);
@@ -222,8 +256,8 @@ void trace_begin(struct tracer *t, enum trace_kind kind, uint64_t now)
     if (shape->session) {
         trace_with_session(t);
     }
-    if (kind == TRACE_STALE && rng_below(&t->trace->rng, 2) == 0) {
-        q->max_stale_ms = 50 + rng_below(&t->trace->rng, 500);
+    if (kind == TRACE_STALE) {
+        q->max_stale_ms = trace_max_stale(t);
     }
 }
 
@@ -244,6 +278,7 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now)
         return i == 0;
     }
     if (i > 2 * tr->keys) {
+        buf_reset(&t->from);
         trace_begin(t, TRACE_BANK, now);
         t->call.request.consistency = READ_LINEARIZABLE;
         return i == 2 * tr->keys + 1;

@@ -14,6 +14,9 @@ static enum trace_kind trace_next_keys(struct tracer *t)
                                             TRACE_SESSION, TRACE_SESSION, TRACE_STALE, TRACE_STALE,
                                             TRACE_DELETE,  TRACE_INCR,    TRACE_SCAN,  TRACE_MGET};
     struct rng *rng = &t->trace->rng;
+    if (t->from.len > 0) {
+        return TRACE_SCAN;
+    }
     if (t->kind == TRACE_GET && t->called != 0 && rng_below(rng, 2) == 0) {
         return TRACE_CAS; /* of what was read just now */
     }

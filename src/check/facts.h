@@ -58,6 +58,8 @@ struct fact_page {
     uint32_t from;
     uint32_t next;
     uint32_t line;
+    uint32_t seen; /* this and the rest: as of each of its items */
+    uint64_t bound;
     uint64_t call;
     uint64_t ret;
     enum consistency consistency;

@@ -185,7 +185,12 @@ static dkv_err fact_item(struct record_reader *r, const struct json *item, struc
 static dkv_err fact_page(struct record_reader *r, const struct json *root, struct fact *f, struct buf *why)
 {
     bool scan = fact_word_is(json_get(root, "op"), "scan");
-    struct fact_page page = {.line = f->line, .call = f->call, .ret = f->ret, .consistency = f->consistency};
+    struct fact_page page = {.line = f->line,
+                             .seen = f->seen,
+                             .bound = f->bound,
+                             .call = f->call,
+                             .ret = f->ret,
+                             .consistency = f->consistency};
     const struct json *items = json_get(root, "value");
     if (!json_has_items(items)) {
         return fact_refuse(why, "value", "a list of [key,value,id,shard]");

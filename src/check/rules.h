@@ -7,7 +7,7 @@
  *   bound    a read said to be at most so old misses nothing acknowledged before that
  *   page     what a scan or mget says of one shard is of one moment; a linearizable one misses nothing that
  *            was acknowledged, or read as linearizable, before its call;
- *            a scan has the keys that were asked for, each once, in order
+ *            a scan has the keys that were asked for, each once, in order, and gets further
  *   sum      numbers put in one transaction, and since then only moved by transactions, have their sum on
  *            every page that has them all
  *   watch    every change once, in order, none left out, each version after the one before

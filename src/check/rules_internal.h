@@ -24,6 +24,9 @@ const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64
  * trace; but by nothing that was only called later. */
 bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t moment);
 
+/* Hold a read that is no fact of the history against its token and its bound. */
+void rules_check_age(struct rules *r, const struct fact *read);
+
 /* Sort handles of facts; compare gets the facts. */
 typedef int (*rules_order_fn)(const struct fact *a, const struct fact *b);
 void rules_sort(const struct rules *r, uint32_t *handles, uint32_t n, rules_order_fn compare);

@@ -101,6 +101,23 @@ static void page_check_read(const struct page_look *l, uint32_t key)
     }
 }
 
+/* A key that a scan leaves out was read as missing. */
+static void page_check_left_out(const struct page_look *l, uint32_t key, uint32_t shard)
+{
+    const struct fact_page *p = l->page;
+    const struct fact read = {.kind = FACT_ITEM,
+                              .consistency = p->consistency,
+                              .key = key,
+                              .line = p->line,
+                              .shard = shard,
+                              .seen = p->seen,
+                              .bound = p->bound,
+                              .call = p->call,
+                              .ret = p->ret,
+                              .value = model_missing()};
+    rules_check_age(l->rules, &read);
+}
+
 static void page_check_key(struct page_look *l, uint32_t key)
 {
     uint32_t n;
@@ -115,6 +132,9 @@ static void page_check_key(struct page_look *l, uint32_t key)
         l->page->consistency == READ_LINEARIZABLE ? rules_last_before(l->rules, key, l->page->call) : NULL;
     if (known != NULL && known->id > moment) {
         write = known; /* what is older is covered by what is newer */
+    }
+    if (l->items[key] == NULL) {
+        page_check_left_out(l, key, shard);
     }
     if (write == NULL || page_has(l, write)) {
         page_check_read(l, key);
@@ -144,6 +164,20 @@ static void page_check_order(const struct page_look *l)
             buf_put_text(out, " is out of place on the page");
         }
         before = name;
+    }
+}
+
+/* Else whoever goes on from there gets keys twice, or never comes to an end. */
+static void page_check_next(const struct page_look *l)
+{
+    const struct history *h = l->rules->history;
+    const struct fact_page *p = l->page;
+    bool goes_on = p->from == FACTS_NONE || p->next == FACTS_NONE ||
+                   slice_cmp(history_key_name(h, p->from), history_key_name(h, p->next)) < 0;
+    struct buf *out = goes_on ? NULL : rules_break(l->rules, "page", p->line, 0);
+    if (out != NULL) {
+        buf_put_text(out, "the scan does not get beyond ");
+        rules_put_key(l->rules, p->from, out);
     }
 }
 
@@ -183,6 +217,7 @@ static void page_check(struct page_look *l)
         page_check_key(l, key);
     }
     page_check_order(l);
+    page_check_next(l);
     for (uint32_t i = 0; i < facts_sums(f); i++) {
         page_check_sum(l, facts_sum(f, i));
     }

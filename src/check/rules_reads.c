@@ -274,22 +274,31 @@ static const struct fact *rules_missed_write(const struct rules *r, const struct
     return write != NULL && rules_is_older(r, read, write) ? write : NULL;
 }
 
+static void rules_check_bound(struct rules *r, const struct fact *f)
+{
+    const struct fact *write = rules_missed_write(r, f);
+    struct buf *out = write == NULL ? NULL : rules_break(r, "bound", f->line, write->line);
+    if (out != NULL) {
+        buf_printf(out, "the read of ");
+        rules_put_key(r, f->key, out);
+        buf_printf(out, " misses id %" PRIu64 ", acknowledged %" PRIu64 " before it; its bound is %" PRIu64,
+                   write->id, f->call - write->ret, f->bound);
+    }
+}
+
 dkv_err rules_check_bounds(struct rules *r)
 {
     for (uint32_t i = 0; i < facts_count(r->facts); i++) {
         const struct fact *f = facts_get(r->facts, i);
-        if ((f->kind != FACT_READ && f->kind != FACT_ITEM) || f->bound == HISTORY_NEVER) {
-            continue;
-        }
-        const struct fact *write = rules_missed_write(r, f);
-        struct buf *out = write == NULL ? NULL : rules_break(r, "bound", f->line, write->line);
-        if (out != NULL) {
-            buf_printf(out, "the read of ");
-            rules_put_key(r, f->key, out);
-            buf_printf(out,
-                       " misses id %" PRIu64 ", acknowledged %" PRIu64 " before it; its bound is %" PRIu64,
-                       write->id, f->call - write->ret, f->bound);
+        if (f->kind == FACT_READ || f->kind == FACT_ITEM) {
+            rules_check_bound(r, f);
         }
     }
     return DKV_OK;
+}
+
+void rules_check_age(struct rules *r, const struct fact *read)
+{
+    rules_check_session_read(r, read);
+    rules_check_bound(r, read);
 }

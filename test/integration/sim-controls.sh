@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The simulator finds what is there to be prevented: a store that takes every copy of a write for a new one, one whose
-# snapshots leave out what it remembers of writes, and those that cheat watchers, transactions and holders of locks.
+# snapshots leave out what it remembers of writes, and those that cheat watchers, scans, transactions and holders of locks.
 # Plain: what is to be found shows without sanitizers, in a tenth of the time.
 source "$(dirname "$0")/../lib/cluster.sh"
 cluster_init "$@"
@@ -20,11 +20,12 @@ expect 1 sim --without compare
 say "without compare: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
 while read -r control rule; do
     expect 1 sim --without "$control"
-    [[ $OUT == *"rule $rule is broken"* ]] || fail "without $control: $OUT"
+    [[ $OUT =~ rule\ $rule\ is\ broken ]] || fail "without $control: $OUT"
     say "without $control: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
 done <<'END'
 event watch
 fence fence
 lease lock
+cursor (page|session|bound)
 END
 expect 0 sim

@@ -13,6 +13,7 @@ static bool event_is_off;
 static bool compare_is_off;
 static bool fence_is_off;
 static bool lease_is_off;
+static bool cursor_is_off;
 
 void forgetful_set_lookup(bool off)
 {
@@ -59,6 +60,11 @@ void forgetful_set_lease(bool off)
     lease_is_off = off;
 }
 
+void forgetful_set_cursor(bool off)
+{
+    cursor_is_off = off;
+}
+
 /* The linker's names: __real_ is the store's own, __wrap_ is what everybody else calls.
  * NOLINTBEGIN(bugprone-reserved-identifier) */
 enum answers_verdict __real_answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
@@ -85,6 +91,10 @@ bool __real_locks_holds(const struct tree *locks, struct slice name, uint64_t to
 bool __wrap_locks_holds(const struct tree *locks, struct slice name, uint64_t token);
 uint64_t __real_apply_expires(const struct apply *a, const struct record *old, uint64_t ttl_ms);
 uint64_t __wrap_apply_expires(const struct apply *a, const struct record *old, uint64_t ttl_ms);
+void __real_state_scan(const struct state *s, struct slice prefix, struct slice from, state_visit_fn visit,
+                       void *ctx);
+void __wrap_state_scan(const struct state *s, struct slice prefix, struct slice from, state_visit_fn visit,
+                       void *ctx);
 
 enum answers_verdict __wrap_answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
                                          struct state_result *out)
@@ -132,6 +142,19 @@ bool __wrap_apply_holds(const struct record *old, enum condition condition, uint
 bool __wrap_locks_holds(const struct tree *locks, struct slice name, uint64_t token)
 {
     return fence_is_off || __real_locks_holds(locks, name, token);
+}
+
+void __wrap_state_scan(const struct state *s, struct slice prefix, struct slice from, state_visit_fn visit,
+                       void *ctx)
+{
+    struct buf behind = {0};
+    if (cursor_is_off && from.len > 0) {
+        buf_put(&behind, from);
+        buf_put_u8(&behind, 0);
+        from = buf_slice(&behind);
+    }
+    __real_state_scan(s, prefix, from, visit, ctx);
+    buf_fini(&behind);
 }
 
 /* Nothing but locks has a time to live here. */
