@@ -18,6 +18,8 @@
 #define LOAD_BACK_MS    30000u /* for each key that is read back */
 #define LOAD_ACCOUNTS   5u
 #define LOAD_LEASE_MS   500u
+#define LOAD_TTL_MS     3200u /* at most: longer than most faults last */
+#define LOAD_AGAIN_MS   50u   /* from one look at a key that is to expire to the next */
 
 enum load_state {
     LOAD_OPENED,
@@ -52,6 +54,7 @@ struct load {
     uint64_t busy;           /* have something in flight, or to come */
     uint64_t *indexes;       /* by shard */
     uint64_t unread;
+    bool overdue;
     struct token changes; /* acknowledged, of keys that are watched */
     uint64_t hear_until;  /* microseconds */
     uint64_t deaf;
@@ -69,17 +72,18 @@ static uint64_t load_now(void)
 /* ---- what became of them ------------------------------------------------------------------------------ */
 
 /* Which row an operation counts in. */
-static const char *const load_names[] = {"put",  "get",        "get session", "get stale", "delete",
-                                         "cas",  "incr",       "scan",        "mget",      "txn",
-                                         "lock", "put fenced", "unlock",      "watch",     "pulse"};
+static const char *const load_names[] = {
+    "put", "get",  "get session", "get stale", "delete", "cas",     "incr",    "scan", "mget",
+    "txn", "lock", "put fenced",  "unlock",    "watch",  "put ttl", "get ttl", "pulse"};
 #define LOAD_ROWS (sizeof load_names / sizeof load_names[0])
 
 static const uint8_t load_row_of[] = {
-    [TRACE_PUT] = 0,        [TRACE_GET] = 1,     [TRACE_SESSION] = 2,       [TRACE_STALE] = 3,
-    [TRACE_DELETE] = 4,     [TRACE_CAS] = 5,     [TRACE_INCR] = 6,          [TRACE_SCAN] = 7,
-    [TRACE_BANK] = 7,       [TRACE_MGET] = 8,    [TRACE_TRANSFER_READ] = 8, [TRACE_TRANSFER] = 9,
-    [TRACE_LOCK] = 10,      [TRACE_FENCED] = 11, [TRACE_UNLOCK] = 12,       [TRACE_WATCH] = 13,
-    [TRACE_WATCH_END] = 13, [TRACE_PULSE] = 14,  [TRACE_BACK] = 1,
+    [TRACE_PUT] = 0,        [TRACE_GET] = 1,      [TRACE_SESSION] = 2,       [TRACE_STALE] = 3,
+    [TRACE_DELETE] = 4,     [TRACE_CAS] = 5,      [TRACE_INCR] = 6,          [TRACE_SCAN] = 7,
+    [TRACE_BANK] = 7,       [TRACE_MGET] = 8,     [TRACE_TRANSFER_READ] = 8, [TRACE_TRANSFER] = 9,
+    [TRACE_LOCK] = 10,      [TRACE_FENCED] = 11,  [TRACE_UNLOCK] = 12,       [TRACE_WATCH] = 13,
+    [TRACE_WATCH_END] = 13, [TRACE_TTL_PUT] = 14, [TRACE_TTL_GET] = 15,      [TRACE_PULSE] = 16,
+    [TRACE_BACK] = 1,
 };
 
 static void load_count(struct load *l, const struct tracer *t, uint64_t now)
@@ -151,7 +155,7 @@ static void load_on_pause(uv_timer_t *timer)
     }
 }
 
-/* The next key, or the same again if there was no answer and there is time. */
+/* The next key, or the same again if there is time, and there was no answer or it has yet to expire. */
 static void load_read_on(struct load_client *c, uint64_t now)
 {
     dkv_err err = c->tracer.call.reply.err;
@@ -160,6 +164,12 @@ static void load_read_on(struct load_client *c, uint64_t now)
         uv_timer_start(&c->pause, load_on_pause, LOAD_PULSE_MS, 0);
         return;
     }
+    bool lives = c->tracer.kind == TRACE_TTL_GET && err == DKV_OK;
+    if (lives && c->tracer.called < c->back_until && !c->load->overdue) {
+        uv_timer_start(&c->pause, load_on_pause, LOAD_AGAIN_MS, 0);
+        return;
+    }
+    c->load->overdue = c->load->overdue || lives;
     c->load->unread += !answered;
     c->back++;
     c->back_until = now + UINT64_C(1000) * LOAD_BACK_MS;
@@ -364,6 +374,7 @@ dkv_err load_open(const struct load_config *config, struct load **out)
                               .keys = config->keys,
                               .accounts = LOAD_ACCOUNTS,
                               .lease_ms = LOAD_LEASE_MS,
+                              .ttl_ms = LOAD_TTL_MS,
                               .timeout_ms = LOAD_TIMEOUT_MS};
     uv_timer_init(config->loop, &l->linger);
     for (size_t i = 0; i < LOAD_ROWS; i++) {
@@ -478,6 +489,11 @@ bool load_failed(const struct load *l)
 uint64_t load_unread(const struct load *l)
 {
     return l->unread;
+}
+
+bool load_is_overdue(const struct load *l)
+{
+    return l->overdue;
 }
 
 uint64_t load_deaf(const struct load *l)

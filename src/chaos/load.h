@@ -7,7 +7,8 @@
  *   1. load_open() learns the ring and puts the bank's accounts, all at once;
  *   2. load_start(): each client does one operation after the other, chosen at random (chaos/trace.h);
  *   3. load_end(): no new one begins; watchers hear on until they have all; every key that single
- *      operations write is read back, again and again until there is an answer; then the callback.
+ *      operations write is read back, again and again until there is an answer, or until it has
+ *      expired if it is to; then the callback.
  * `dkvctl check` or check/rules.h judge the history.
  *
  * One thread and one clock, as the rules of a history ask for. */
@@ -76,6 +77,9 @@ bool load_failed(const struct load *l);
 
 /* How many keys could not be read back; each is asked for half a minute. */
 uint64_t load_unread(const struct load *l);
+
+/* A key with a time to live was still there when it had been read back for half a minute. */
+bool load_is_overdue(const struct load *l);
 
 /* How many watchers had not come to the last acknowledged change half a minute after it. */
 uint64_t load_deaf(const struct load *l);

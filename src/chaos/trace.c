@@ -124,6 +124,9 @@ static void trace_end_single(struct tracer *t, const char *op, struct json *valu
     const char *outcome = trace_outcome(t);
     struct json *line = trace_line(t, op, buf_slice(&t->key));
     json_set(line, "value", value);
+    if (t->kind == TRACE_TTL_PUT) {
+        json_set(line, "ttl", json_new_number(1000 * t->call.request.ttl_ms));
+    }
     trace_set_times(line, t, now, outcome);
     if (t->call.reply.err == DKV_OK || t->call.reply.err == DKV_NOT_FOUND) {
         trace_set_places(line, t);
@@ -256,6 +259,17 @@ static void trace_end_mget(struct tracer *t, uint64_t now)
     }
     json_set(line, "value", items);
     trace_end_page(t, line, ok, now);
+}
+
+/* Told as a page, which rules judge: the search knows nothing of keys that go by themselves. */
+static void trace_end_ttl_get(struct tracer *t, uint64_t now)
+{
+    const struct reply *rep = &t->call.reply;
+    struct json *items = json_new_array();
+    struct json *line = trace_line(t, "mget", slice_of(NULL, 0));
+    trace_add_item(t, items, buf_slice(&t->key), rep->value, rep->err == DKV_OK ? rep->id : 0);
+    json_set(line, "value", items);
+    trace_end_page(t, line, rep->err == DKV_OK || rep->err == DKV_NOT_FOUND, now);
 }
 
 /* The two accounts as they are; without both there is no transfer. */
@@ -411,8 +425,7 @@ void trace_watch_end(struct tracer *t)
 void trace_note_change(const struct tracer *t, struct token *changes)
 {
     const struct reply *rep = &t->call.reply;
-    bool is_watched =
-        t->kind == TRACE_PUT || t->kind == TRACE_DELETE || t->kind == TRACE_CAS || t->kind == TRACE_INCR;
+    bool is_watched = t->part == PART_KEYS && op_is_write(t->call.request.op);
     if (is_watched && rep->err == DKV_OK && rep->id != 0 && rep->shard != 0) {
         token_add(changes, (struct token_place){.shard = rep->shard, .index = rep->id});
     }
@@ -444,6 +457,7 @@ void trace_end(struct tracer *t, uint64_t now)
     tr->unknown += err == DKV_UNKNOWN;
     switch (t->kind) {
     case TRACE_PUT:
+    case TRACE_TTL_PUT:
     case TRACE_PULSE:
         trace_end_single(t, "put", json_new_bytes(buf_slice(&t->value)), now);
         break;
@@ -468,6 +482,9 @@ void trace_end(struct tracer *t, uint64_t now)
         break;
     case TRACE_MGET:
         trace_end_mget(t, now);
+        break;
+    case TRACE_TTL_GET:
+        trace_end_ttl_get(t, now);
         break;
     case TRACE_TRANSFER_READ:
         trace_end_mget(t, now);

@@ -20,6 +20,7 @@ struct trace {
     uint64_t keys;       /* that operations on single keys choose from */
     uint64_t accounts;   /* of the bank, whose sum stays */
     uint64_t lease_ms;   /* of locks */
+    uint64_t ttl_ms;     /* the longest time to live; from 128 */
     uint64_t timeout_ms; /* of a call; a watch waits for a fifth of it */
     const struct ring *ring;
     uint64_t lines;    /* out */
@@ -47,6 +48,8 @@ enum trace_kind {
     TRACE_INCR,
     TRACE_SCAN, /* one page */
     TRACE_MGET,
+    TRACE_TTL_GET,       /* of a key of those that expire, then */
+    TRACE_TTL_PUT,       /* a new value and time to live for it */
     TRACE_TRANSFER_READ, /* two accounts, then */
     TRACE_TRANSFER,      /* money from one to the other, if they are as they were read */
     TRACE_BANK,          /* all accounts */

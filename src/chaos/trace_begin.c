@@ -7,10 +7,11 @@
 
 #include <inttypes.h>
 
-static void trace_key(struct tracer *t, struct buf *key)
+/* family: k for most operations, n for numbers, e for those that expire. */
+static void trace_key(struct tracer *t, char family, struct buf *key)
 {
     buf_reset(key);
-    buf_printf(key, "%s/k/%" PRIu64, t->trace->prefix, rng_below(&t->trace->rng, t->trace->keys));
+    buf_printf(key, "%s/%c/%" PRIu64, t->trace->prefix, family, rng_below(&t->trace->rng, t->trace->keys));
 }
 
 void trace_account(const struct trace *tr, uint64_t number, struct buf *key)
@@ -90,8 +91,8 @@ static void trace_make_transfer(struct tracer *t)
 
 static void trace_make_mget(struct tracer *t)
 {
-    trace_key(t, &t->key);
-    trace_key(t, &t->other);
+    trace_key(t, 'k', &t->key);
+    trace_key(t, 'k', &t->other);
     const struct slice keys[2] = {buf_slice(&t->key), buf_slice(&t->other)};
     trace_body_gets(&t->body, keys, slice_eq(keys[0], keys[1]) ? 1 : 2);
 }
@@ -130,12 +131,23 @@ static void trace_make_scan(struct tracer *t)
     struct request *q = &t->call.request;
     if (t->from.len == 0) {
         buf_reset(&t->key);
-        buf_printf(&t->key, "%s/k/", tr->prefix);
+        buf_printf(&t->key, "%s/%c/", tr->prefix, rng_below(&tr->rng, 3) == 0 ? 'e' : 'k');
         t->reverse = rng_below(&tr->rng, 2) == 0;
     }
     q->from = buf_slice(&t->from);
     q->reverse = t->reverse;
     q->limit = (uint32_t)rng_below(&tr->rng, tr->keys < SCAN_KEYS_MAX ? tr->keys : SCAN_KEYS_MAX);
+}
+
+static void trace_make_fenced(struct tracer *t)
+{
+    struct request *q = &t->call.request;
+    buf_reset(&t->key);
+    buf_printf(&t->key, "{%s}/under", t->trace->prefix);
+    trace_lock_name(t->trace, &t->other);
+    q->fence = buf_slice(&t->other);
+    /* Leases seldom end under a holder's hands: without old tokens no fence would have to hold. */
+    q->number = t->spent != 0 && rng_below(&t->trace->rng, 4) == 0 ? t->spent : t->fence;
 }
 
 /* What the request consists of, kind by kind: its operation, whether it has key, value, body, session. */
@@ -153,6 +165,8 @@ static const struct trace_shape {
     [TRACE_INCR] = {OP_INCR, READ_LINEARIZABLE, true, false, false, true},
     [TRACE_SCAN] = {OP_SCAN, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_MGET] = {OP_MGET, READ_LINEARIZABLE, false, false, true, false},
+    [TRACE_TTL_GET] = {OP_GET, READ_LINEARIZABLE, true, false, false, false},
+    [TRACE_TTL_PUT] = {OP_PUT, READ_LINEARIZABLE, true, true, false, true},
     [TRACE_TRANSFER_READ] = {OP_MGET, READ_LINEARIZABLE, false, false, true, false},
     [TRACE_TRANSFER] = {OP_TXN, READ_LINEARIZABLE, false, false, true, false},
     [TRACE_BANK] = {OP_SCAN, READ_LINEARIZABLE, true, false, false, false},
@@ -176,14 +190,13 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
     case TRACE_SESSION:
     case TRACE_STALE:
     case TRACE_DELETE:
-        trace_key(t, &t->key);
+        trace_key(t, 'k', &t->key);
         break;
     case TRACE_CAS:
         trace_make_cas(t); /* the key and value it read last */
         break;
     case TRACE_INCR:
-        buf_reset(&t->key);
-        buf_printf(&t->key, "%s/n/%" PRIu64, tr->prefix, rng_below(&tr->rng, tr->keys));
+        trace_key(t, 'n', &t->key);
         t->delta = (int64_t)rng_below(&tr->rng, 9) - 4;
         q->delta = t->delta;
         break;
@@ -194,6 +207,13 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
     case TRACE_MGET:
         trace_make_mget(t);
         trace_weaken(t);
+        break;
+    case TRACE_TTL_GET:
+        trace_key(t, 'e', &t->key);
+        trace_weaken(t);
+        break;
+    case TRACE_TTL_PUT:
+        q->ttl_ms = tr->ttl_ms >> rng_below(&tr->rng, 8);
         break;
     case TRACE_TRANSFER_READ:
         trace_make_transfer_read(t);
@@ -213,12 +233,7 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
         q->ttl_ms = kind == TRACE_LOCK ? tr->lease_ms : 0;
         break;
     case TRACE_FENCED:
-        buf_reset(&t->key);
-        buf_printf(&t->key, "{%s}/under", tr->prefix);
-        trace_lock_name(tr, &t->other);
-        q->fence = buf_slice(&t->other);
-        /* Leases seldom end under a holder's hands: without old tokens no fence would have to hold. */
-        q->number = t->spent != 0 && rng_below(&tr->rng, 4) == 0 ? t->spent : t->fence;
+        trace_make_fenced(t);
         break;
     case TRACE_WATCH:
         buf_reset(&t->key);
@@ -277,19 +292,20 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now)
         trace_begin(t, TRACE_BACK, now);
         return i == 0;
     }
-    if (i > 2 * tr->keys) {
+    if (i > 3 * tr->keys) {
         buf_reset(&t->from);
         trace_begin(t, TRACE_BANK, now);
         t->call.request.consistency = READ_LINEARIZABLE;
-        return i == 2 * tr->keys + 1;
+        return i == 3 * tr->keys + 1;
     }
     buf_reset(&t->key);
-    if (i < 2 * tr->keys) {
-        buf_printf(&t->key, "%s/%s/%" PRIu64, tr->prefix, i < tr->keys ? "k" : "n", i % tr->keys);
+    if (i < 3 * tr->keys) {
+        buf_printf(&t->key, "%s/%c/%" PRIu64, tr->prefix, "kne"[i / tr->keys], i % tr->keys);
     } else {
         buf_printf(&t->key, "{%s}/under", tr->prefix);
     }
     trace_begin(t, TRACE_BACK, now);
+    t->kind = i / tr->keys == 2 ? TRACE_TTL_GET : TRACE_BACK;
     return true;
 }
 

@@ -10,15 +10,18 @@ enum trace_part trace_part(uint64_t number)
 
 static enum trace_kind trace_next_keys(struct tracer *t)
 {
-    static const enum trace_kind kinds[] = {TRACE_PUT,     TRACE_PUT,     TRACE_GET,   TRACE_GET,
-                                            TRACE_SESSION, TRACE_SESSION, TRACE_STALE, TRACE_STALE,
-                                            TRACE_DELETE,  TRACE_INCR,    TRACE_SCAN,  TRACE_MGET};
+    static const enum trace_kind kinds[] = {
+        TRACE_PUT,   TRACE_PUT,    TRACE_GET,  TRACE_GET,  TRACE_SESSION, TRACE_SESSION, TRACE_STALE,
+        TRACE_STALE, TRACE_DELETE, TRACE_INCR, TRACE_SCAN, TRACE_MGET,    TRACE_TTL_GET, TRACE_TTL_GET};
     struct rng *rng = &t->trace->rng;
     if (t->from.len > 0) {
         return TRACE_SCAN;
     }
     if (t->kind == TRACE_GET && t->called != 0 && rng_below(rng, 2) == 0) {
         return TRACE_CAS; /* of what was read just now */
+    }
+    if (t->kind == TRACE_TTL_GET && (t->call.reply.err == DKV_NOT_FOUND || rng_below(rng, 16) == 0)) {
+        return TRACE_TTL_PUT; /* seldom over one that lives, or none would get old */
     }
     return kinds[rng_below(rng, sizeof kinds / sizeof kinds[0])];
 }

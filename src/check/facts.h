@@ -40,7 +40,7 @@ struct fact {
     uint64_t version; /* 0: not told */
     uint64_t index;   /* of the state that answered; 0: not told */
     uint64_t bound;   /* how old it may be, in the unit of call; HISTORY_NEVER: not told */
-    uint64_t lease;   /* FACT_LOCK; FACT_WRITE: not 0 when the key may expire */
+    uint64_t lease;   /* FACT_LOCK; of a write its time to live, 0: none */
     uint64_t call;
     uint64_t ret;
     struct model_value value;

@@ -12,7 +12,8 @@ libhistory_a_SOURCES = \
 	src/check/record_fact.c src/check/record_fact.h \
 	src/check/report.c src/check/report.h \
 	src/check/rules.c src/check/rules.h src/check/rules_internal.h \
-	src/check/rules_locks.c src/check/rules_pages.c src/check/rules_reads.c src/check/rules_watch.c \
+	src/check/rules_locks.c src/check/rules_pages.c src/check/rules_reads.c \
+	src/check/rules_ttl.c src/check/rules_watch.c \
 	src/check/search.c src/check/search.h \
 	src/check/subset.c src/check/subset.h \
 	src/check/window.c src/check/window.h

@@ -81,6 +81,16 @@ static int rules_by_key_and_id(const struct fact *a, const struct fact *b)
     return order != 0 ? order : rules_cmp(a->id, b->id);
 }
 
+/* From when on that change may have made its key go. */
+static uint64_t rules_end(const struct fact *write)
+{
+    if (write->value.kind == MODEL_MISSING) {
+        return write->call;
+    }
+    return write->lease == 0 || write->lease > HISTORY_NEVER - write->call ? HISTORY_NEVER
+                                                                           : write->call + write->lease;
+}
+
 static dkv_err rules_index(struct rules *r)
 {
     const uint32_t keys = history_keys(r->history);
@@ -89,7 +99,9 @@ static dkv_err rules_index(struct rules *r)
     r->begin = mem_zalloc((size_t)keys + 1, sizeof *r->begin);
     r->may_go = mem_zalloc((size_t)keys + 1, sizeof *r->may_go);
     r->soonest = mem_zalloc((size_t)n + 1, sizeof *r->soonest);
-    if (r->writes == NULL || r->soonest == NULL || r->begin == NULL || r->may_go == NULL) {
+    r->missed = mem_zalloc((size_t)n + 1, sizeof(const struct fact_page *));
+    if (r->writes == NULL || r->soonest == NULL || r->missed == NULL || r->begin == NULL ||
+        r->may_go == NULL) {
         return DKV_NO_MEMORY;
     }
     for (uint32_t i = 0; i < n; i++) {
@@ -112,9 +124,10 @@ static dkv_err rules_index(struct rules *r)
     }
     for (uint32_t i = 0; i < facts_count(r->facts); i++) {
         const struct fact *f = facts_get(r->facts, i);
-        bool gone = f->kind == FACT_LOST || (f->kind == FACT_WRITE && f->lease != 0) ||
-                    (f->kind == FACT_WRITE && f->id == 0 && f->value.kind == MODEL_MISSING);
-        r->may_go[f->key] = gone && f->call < r->may_go[f->key] ? f->call : r->may_go[f->key];
+        bool is_unplaced = f->kind == FACT_LOST || (f->kind == FACT_WRITE && f->id == 0);
+        if (is_unplaced && rules_end(f) < r->may_go[f->key]) {
+            r->may_go[f->key] = rules_end(f);
+        }
     }
     return DKV_OK;
 }
@@ -140,6 +153,11 @@ const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_
     return n == 0 ? NULL : facts_get(r->facts, r->writes[r->begin[key] + n - 1]);
 }
 
+uint32_t rules_place(const struct rules *r, const struct fact *write)
+{
+    return r->begin[write->key] + rules_writes_up_to(r, write->key, write->id) - 1;
+}
+
 const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64_t moment)
 {
     uint32_t low = r->begin[key];
@@ -160,9 +178,8 @@ bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t
     uint32_t n;
     const uint32_t *writes = rules_writes(r, write->key, &n);
     bool gone = r->may_go[write->key] <= moment;
-    for (uint32_t i = rules_writes_up_to(r, write->key, write->id); i < n && !gone; i++) {
-        const struct fact *later = facts_get(r->facts, writes[i]);
-        gone = later->value.kind == MODEL_MISSING && later->call <= moment;
+    for (uint32_t i = rules_writes_up_to(r, write->key, write->id - 1); i < n && !gone; i++) {
+        gone = rules_end(facts_get(r->facts, writes[i])) <= moment;
     }
     return gone;
 }
@@ -170,8 +187,8 @@ bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t
 dkv_err rules_run(struct rules *r, const struct history *h)
 {
     static dkv_err (*const rules[])(struct rules *) = {
-        rules_check_ids,   rules_check_values,  rules_check_sessions, rules_check_bounds,
-        rules_check_pages, rules_check_watches, rules_check_locks};
+        rules_check_ids,   rules_check_values,   rules_check_sessions, rules_check_bounds,
+        rules_check_pages, rules_check_expiries, rules_check_watches,  rules_check_locks};
     ensure(history_ok(h));
     *r = (struct rules){.history = h, .facts = history_facts(h)};
     dkv_err err = rules_index(r);
@@ -192,6 +209,7 @@ void rules_fini(struct rules *r)
     mem_free(r->writes);
     mem_free(r->begin);
     mem_free(r->soonest);
+    mem_free(r->missed);
     mem_free(r->may_go);
     *r = (struct rules){0};
 }

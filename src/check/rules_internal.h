@@ -17,11 +17,14 @@ const uint32_t *rules_writes(const struct rules *r, uint32_t key, uint32_t *n);
 /* The last of them with an id of at most limit; NULL: there is none. */
 const struct fact *rules_last_write(const struct rules *r, uint32_t key, uint64_t limit);
 
+/* Where one of them stands in r->writes. */
+uint32_t rules_place(const struct rules *r, const struct fact *write);
+
 /* The last of them that was acknowledged before that moment; NULL: there is none. */
 const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64_t moment);
 
-/* May the key have gone after that write, and by that moment? By a delete that was acknowledged, or without a
- * trace; but by nothing that was only called later. */
+/* May the key have gone after that write, and by that moment? By its time to live or that of a later one, or
+ * by a delete, acknowledged or not; but by nothing that was only called later. */
 bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t moment);
 
 /* Hold a read that is no fact of the history against its token and its bound. */
@@ -50,6 +53,7 @@ dkv_err rules_check_values(struct rules *r) MUST_CHECK;
 dkv_err rules_check_sessions(struct rules *r) MUST_CHECK;
 dkv_err rules_check_bounds(struct rules *r) MUST_CHECK;
 dkv_err rules_check_pages(struct rules *r) MUST_CHECK;
+dkv_err rules_check_expiries(struct rules *r) MUST_CHECK; /* after the pages */
 dkv_err rules_check_watches(struct rules *r) MUST_CHECK;
 dkv_err rules_check_locks(struct rules *r) MUST_CHECK;
 

@@ -118,6 +118,15 @@ static void page_check_left_out(const struct page_look *l, uint32_t key, uint32_
     rules_check_age(l->rules, &read);
 }
 
+/* The key is missing, though that write had been acknowledged: the page has seen its end. */
+static void page_note_missed(const struct page_look *l, const struct fact *write)
+{
+    const struct fact_page **first = &l->rules->missed[rules_place(l->rules, write)];
+    if (*first == NULL || l->page->ret < (*first)->ret) {
+        *first = l->page;
+    }
+}
+
 static void page_check_key(struct page_look *l, uint32_t key)
 {
     uint32_t n;
@@ -132,6 +141,9 @@ static void page_check_key(struct page_look *l, uint32_t key)
         l->page->consistency == READ_LINEARIZABLE ? rules_last_before(l->rules, key, l->page->call) : NULL;
     if (known != NULL && known->id > moment) {
         write = known; /* what is older is covered by what is newer */
+    }
+    if (known != NULL && (l->items[key] == NULL || l->items[key]->value.kind == MODEL_MISSING)) {
+        page_note_missed(l, known);
     }
     if (l->items[key] == NULL) {
         page_check_left_out(l, key, shard);

@@ -172,6 +172,7 @@ static void chaos_put_rows(const struct chaos *c, struct table *t, struct json *
 /* What is wrong, in words; nothing if all is as it was promised. */
 static void chaos_blame(const struct chaos *c, struct buf *out)
 {
+    bool is_whole = chaos_needs_all(c) && !c->stuck && c->nodes.lost.len == 0;
     buf_put(out, buf_slice(&c->nodes.lost));
     if (c->judgement == CTL_EXIT_CHECK) {
         buf_put_text(out, "clients saw what was not promised; ");
@@ -187,12 +188,15 @@ static void chaos_blame(const struct chaos *c, struct buf *out)
     if (load_unread(c->load) > 0) {
         buf_printf(out, "%" PRIu64 " keys cannot be read any more; ", load_unread(c->load));
     }
-    if (load_deaf(c->load) > 0 && chaos_needs_all(c) && !c->stuck && c->nodes.lost.len == 0) {
+    if (load_is_overdue(c->load) && is_whole) {
+        buf_put_text(out, "a key does not expire; ");
+    }
+    if (load_deaf(c->load) > 0 && is_whole) {
         buf_put_text(out, "a watcher is not told of what was acknowledged; ");
     }
     if (c->states == STATES_DIFFER) {
         buf_put_text(out, "replicas have different states (dkvctl status); ");
-    } else if (c->states == STATES_UNKNOWN && chaos_needs_all(c) && !c->stuck && c->nodes.lost.len == 0) {
+    } else if (c->states == STATES_UNKNOWN && is_whole) {
         buf_put_text(out, "replicas were not compared in time; ");
     }
     if (c->untidy) {

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The simulator finds what is there to be prevented: a store that takes every copy of a write for a new one, one whose
-# snapshots leave out what it remembers of writes, and those that cheat watchers, scans, transactions and holders of locks.
+# snapshots leave out what it remembers of writes, and those that cheat watchers, scans, transactions and holders of locks,
+# or let keys expire early.
 # Plain: what is to be found shows without sanitizers, in a tenth of the time.
 source "$(dirname "$0")/../lib/cluster.sh"
 cluster_init "$@"
@@ -27,5 +28,6 @@ event watch
 fence fence
 lease lock
 cursor (page|session|bound)
+ttl (page|session|bound|ttl)
 END
 expect 0 sim

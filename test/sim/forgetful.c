@@ -13,6 +13,7 @@ static bool event_is_off;
 static bool compare_is_off;
 static bool fence_is_off;
 static bool lease_is_off;
+static bool ttl_is_off;
 static bool cursor_is_off;
 
 void forgetful_set_lookup(bool off)
@@ -60,6 +61,11 @@ void forgetful_set_lease(bool off)
     lease_is_off = off;
 }
 
+void forgetful_set_ttl(bool off)
+{
+    ttl_is_off = off;
+}
+
 void forgetful_set_cursor(bool off)
 {
     cursor_is_off = off;
@@ -91,6 +97,8 @@ bool __real_locks_holds(const struct tree *locks, struct slice name, uint64_t to
 bool __wrap_locks_holds(const struct tree *locks, struct slice name, uint64_t token);
 uint64_t __real_apply_expires(const struct apply *a, const struct record *old, uint64_t ttl_ms);
 uint64_t __wrap_apply_expires(const struct apply *a, const struct record *old, uint64_t ttl_ms);
+void __real_apply_put(struct apply *a);
+void __wrap_apply_put(struct apply *a);
 void __real_state_scan(const struct state *s, struct slice prefix, struct slice from, state_visit_fn visit,
                        void *ctx);
 void __wrap_state_scan(const struct state *s, struct slice prefix, struct slice from, state_visit_fn visit,
@@ -157,9 +165,19 @@ void __wrap_state_scan(const struct state *s, struct slice prefix, struct slice 
     buf_fini(&behind);
 }
 
-/* Nothing but locks has a time to live here. */
+/* A put calls it within its own file, which the linker leaves alone. */
 uint64_t __wrap_apply_expires(const struct apply *a, const struct record *old, uint64_t ttl_ms)
 {
     return __real_apply_expires(a, old, lease_is_off && ttl_ms != TTL_KEEP ? (ttl_ms + 3) / 4 : ttl_ms);
+}
+
+void __wrap_apply_put(struct apply *a)
+{
+    const struct command *asked = a->c;
+    struct command shorter = *asked;
+    shorter.ttl_ms -= ttl_is_off && asked->ttl_ms != TTL_KEEP ? asked->ttl_ms / 4 : 0;
+    a->c = &shorter;
+    __real_apply_put(a);
+    a->c = asked;
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

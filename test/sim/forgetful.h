@@ -35,6 +35,9 @@ void forgetful_set_fence(bool off);
 /* A lease is over after a quarter of its time. */
 void forgetful_set_lease(bool off);
 
+/* A key expires after three quarters of its time. */
+void forgetful_set_ttl(bool off);
+
 /* A page of a scan that goes on from a key leaves that one out. */
 void forgetful_set_cursor(bool off);
 

@@ -7,7 +7,7 @@
  * write for a new one, "answers" leaves the answers they remember out of snapshots; "session" lets reads pass
  * over their token, "cause" lets shards forget what they depend on, "age" lets replicas claim to be young;
  * "event", "compare", "fence" and "lease" cheat watchers, transactions and holders of locks; "cursor" lets
- * scans skip a key between two pages (forgetful.h).
+ * scans skip a key between two pages, "ttl" lets keys expire early (forgetful.h).
  * --history keeps what the clients saw, for dkvctl check. Scenarios: scenario.c; UPDATE=1 rewrites their
  * transcripts.
  *
@@ -32,7 +32,8 @@ static const struct {
     {"session", forgetful_set_session}, {"cause", forgetful_set_cause},
     {"age", forgetful_set_age},         {"event", forgetful_set_event},
     {"compare", forgetful_set_compare}, {"fence", forgetful_set_fence},
-    {"lease", forgetful_set_lease},     {"cursor", forgetful_set_cursor},
+    {"lease", forgetful_set_lease},     {"ttl", forgetful_set_ttl},
+    {"cursor", forgetful_set_cursor},
 };
 
 struct arguments {

@@ -20,6 +20,7 @@
 #define ACCOUNTS   5u
 #define TIMEOUT_MS 2000u
 #define LEASE_MS   300u
+#define TTL_MS     2048u
 #define THINK_MS   60u
 #define RESET_MS   1500u /* all connections to one node break about so often */
 
@@ -47,7 +48,6 @@ struct tracers {
     struct buf bank;
     bool open;
     bool stopped;
-    uint64_t over_ms; /* no lease lasts longer */
 };
 
 struct tracers *tracers_new(struct sim *s)
@@ -62,6 +62,7 @@ struct tracers *tracers_new(struct sim *s)
                               .keys = KEYS,
                               .accounts = ACCOUNTS,
                               .lease_ms = LEASE_MS,
+                              .ttl_ms = TTL_MS,
                               .timeout_ms = TIMEOUT_MS,
                               .ring = t->ring};
     ensure(t->ring != NULL);
@@ -132,7 +133,6 @@ static void worker_done(struct client_call *call)
     trace_end(t, tracers_now(all));
     worker_trace(w, err_text(err));
     w->busy = false;
-    all->over_ms = t->part == PART_LOCK ? all->sim->world->now_ms + 2 * LEASE_MS : all->over_ms;
     w->silent = w->late && err == DKV_OK && all->trace.lines == lines;
     w->again_ms = all->sim->world->now_ms + rng_below(&all->trace.rng, all->think_ms);
 }
@@ -238,9 +238,22 @@ void tracers_stop(struct tracers *t)
     t->stopped = true;
 }
 
+/* Is no lease left, and no key with a time to live? */
+static bool tracers_have_expired(const struct tracers *t)
+{
+    const struct world *w = t->sim->world;
+    for (uint32_t shard = 1; shard < world_map(w)->shard_count; shard++) {
+        uint32_t leader = world_leader(w, shard);
+        if (leader == 0 || state_next_expiry(replica_state(world_replica(w, leader, shard))) != UINT64_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool tracers_are_idle(const struct tracers *t)
 {
-    bool idle = !tracers_write(t) && t->sim->world->now_ms >= t->over_ms;
+    bool idle = !tracers_write(t) && tracers_have_expired(t);
     for (uint32_t i = 0; i < CLIENTS; i++) {
         const struct worker *w = &t->workers[i];
         idle = idle && (w->tracer.part != PART_WATCH || w->silent || w->tracer.lost);

@@ -17,19 +17,21 @@ static struct tracer watcher_at(struct trace *tr, uint64_t index)
 START_TEST(a_watcher_is_behind_until_it_has_passed_what_was_acknowledged)
 {
     static const struct {
-        enum trace_kind kind;
+        enum trace_part part;
+        enum op op;
         dkv_err err;
         uint64_t cursor;
         bool lost;
         bool behind;
     } cases[] = {
-        {TRACE_PUT, DKV_OK, 7, false, true},    {TRACE_PUT, DKV_OK, 8, false, false},
-        {TRACE_PUT, DKV_OK, 7, true, false},    {TRACE_PUT, DKV_UNKNOWN, 7, false, false},
-        {TRACE_PULSE, DKV_OK, 7, false, false},
+        {PART_KEYS, OP_PUT, DKV_OK, 7, false, true},   {PART_KEYS, OP_PUT, DKV_OK, 8, false, false},
+        {PART_KEYS, OP_PUT, DKV_OK, 7, true, false},   {PART_KEYS, OP_PUT, DKV_UNKNOWN, 7, false, false},
+        {PART_PULSE, OP_PUT, DKV_OK, 7, false, false}, {PART_KEYS, OP_GET, DKV_OK, 7, false, false},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct token changes = {0};
-        struct tracer writer = {.kind = cases[i].kind,
+        struct tracer writer = {.part = cases[i].part,
+                                .call.request.op = cases[i].op,
                                 .call.reply = {.err = cases[i].err, .shard = 1, .id = 7}};
         struct tracer watcher = watcher_at(NULL, cases[i].cursor);
         watcher.lost = cases[i].lost;
