@@ -9,17 +9,20 @@
 #include <inttypes.h>
 #include <uv.h>
 
-#define LOAD_TIMEOUT_MS 5000u
-#define LOAD_OPEN_MS    10000u
-#define LOAD_THINK_MS   4u     /* at most, between two operations of a client: histories stay readable */
-#define LOAD_PULSE_MS   4u     /* between two writes to a shard; gaps are told no finer */
-#define LOAD_LINGER_MS  1500u  /* watchers, behind the last write */
-#define LOAD_HEAR_MS    30000u /* and at most, until they have heard it */
-#define LOAD_BACK_MS    30000u /* for each key that is read back */
-#define LOAD_ACCOUNTS   5u
-#define LOAD_LEASE_MS   500u
-#define LOAD_TTL_MS     3200u /* at most: longer than most faults last */
-#define LOAD_AGAIN_MS   50u   /* from one look at a key that is to expire to the next */
+#define LOAD_TIMEOUT_MS  5000u
+#define LOAD_OPEN_MS     10000u
+#define LOAD_THINK_MS    4u     /* at most, between two operations of a client: histories stay readable */
+#define LOAD_PULSE_MS    4u     /* between two writes to a shard; gaps are told no finer */
+#define LOAD_LINGER_MS   1500u  /* watchers, behind the last write */
+#define LOAD_HEAR_MS     30000u /* and at most, until they have heard it */
+#define LOAD_BACK_MS     30000u /* for each key that is read back */
+#define LOAD_WATCHED_MAX 500u   /* shards; a cursor over more may not fit a token */
+#define LOAD_ACCOUNTS    5u
+#define LOAD_LEASE_MS    500u
+#define LOAD_TTL_MS      3200u /* at most: longer than most faults last */
+#define LOAD_AGAIN_MS    50u   /* from one look at a key that is to expire to the next */
+
+_Static_assert(LOAD_CLIENTS_MAX + LOAD_PULSES_MAX <= TRACE_CLIENTS_MAX, "each has a name of its own");
 
 enum load_state {
     LOAD_OPENED,
@@ -246,7 +249,7 @@ static void load_on_linger(uv_timer_t *timer)
     for (uint64_t i = 0; i < l->count; i++) {
         const struct load_client *c = &l->all[i];
         writes = writes || (c->busy && c->tracer.part == PART_KEYS);
-        l->deaf += trace_is_behind(&c->tracer, &l->changes);
+        l->deaf += load_shards(l) <= LOAD_WATCHED_MAX && trace_is_behind(&c->tracer, &l->changes);
     }
     if (writes || l->hear_until == 0) {
         l->hear_until = load_now() + UINT64_C(1000) * LOAD_HEAR_MS;

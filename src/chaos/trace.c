@@ -379,21 +379,30 @@ static void trace_event(void *ctx, const struct watched *e)
     trace_write(events->tracer->trace, line);
 }
 
+/* After a gap it goes on from the cursor that came with the news, as another client: of that one nobody
+ * expects the versions in between. */
 static void trace_end_watch(struct tracer *t, uint64_t now)
 {
     const struct reply *rep = &t->call.reply;
     struct trace_events events = {t, now};
-    struct pack_doc *doc = pack_doc_new();
     bool good = true;
-    t->lost = t->lost || rep->err == DKV_COMPACTED;
-    if (rep->err == DKV_OK && !t->lost) {
-        good = doc != NULL && watched_each(doc, rep->value, trace_event, &events) == DKV_OK;
-        good = good && (t->cursor.len > 0 || token_decode(rep->token, &t->began) == DKV_OK);
+    if (rep->err == DKV_COMPACTED) {
+        trace_watch_end(t);
+        token_fini(&t->began);
         buf_reset(&t->cursor);
-        buf_put(&t->cursor, rep->token);
+        t->number += TRACE_CLIENTS_MAX;
+        t->lost = true;
+    } else if (rep->err == DKV_OK) {
+        struct pack_doc *doc = pack_doc_new();
+        good = doc != NULL && watched_each(doc, rep->value, trace_event, &events) == DKV_OK;
+        pack_doc_free(doc);
+    } else {
+        return;
     }
+    good = good && (t->cursor.len > 0 || token_decode(rep->token, &t->began) == DKV_OK);
+    buf_reset(&t->cursor);
+    buf_put(&t->cursor, rep->token);
     t->trace->failed = t->trace->failed || !good;
-    pack_doc_free(doc);
 }
 
 /* A cursor names the first event that was not seen; a watch's line whole entries, of which the last one
@@ -434,8 +443,8 @@ void trace_note_change(const struct tracer *t, struct token *changes)
 bool trace_is_behind(const struct tracer *t, const struct token *changes)
 {
     struct token heard = {0};
-    if (t->lost || t->cursor.len == 0 || token_decode(buf_slice(&t->cursor), &heard) != DKV_OK) {
-        return false;
+    if (t->cursor.len == 0 || token_decode(buf_slice(&t->cursor), &heard) != DKV_OK) {
+        return t->part == PART_WATCH;
     }
     trace_cursor_to_seen(&heard, true);
     bool behind = false;

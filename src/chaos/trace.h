@@ -10,6 +10,8 @@
 
 #include <stdio.h>
 
+#define TRACE_CLIENTS_MAX 1000u /* of a run */
+
 struct ring;
 
 /* What all clients of a run share. */
@@ -65,7 +67,7 @@ enum trace_kind {
 /* A client with one operation at a time. */
 struct tracer {
     struct trace *trace;
-    uint32_t number;
+    uint32_t number; /* its name in the history; TRACE_CLIENTS_MAX more whenever it has lost events */
     enum trace_part part;
     enum trace_kind kind; /* of the operation in flight, or the last one */
     struct client_call call;
@@ -86,7 +88,7 @@ struct tracer {
     int64_t delta;        /* incr; transfer: the amount */
     uint64_t ids[2];      /* transfer: of the accounts as read */
     int64_t balances[2];  /* as read, then as they are to be */
-    bool lost;            /* watch: events were gone; nothing more is claimed */
+    bool lost;            /* watch: it was told at some time that events were gone */
 };
 
 /* The part of a client by its number. Of eight: two for the bank, two that hold a lock by turns, one watcher;
@@ -110,13 +112,13 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now);
 /* Its answer is in t->call.reply: write its lines. */
 void trace_end(struct tracer *t, uint64_t now);
 
-/* The line of a watch that ends; of one that lost events, up to where it had come before. */
+/* The line of a watch that ends: from where it began, or last lost events, up to its cursor. */
 void trace_watch_end(struct tracer *t);
 
 /* After trace_end(): if that was an acknowledged change that watchers are to hear, changes covers it. */
 void trace_note_change(const struct tracer *t, struct token *changes);
 
-/* Has it a cursor that has not passed all of them? Not if it was told that events were gone. */
+/* Is it a watcher that has not passed all of them, or has no cursor at all? */
 bool trace_is_behind(const struct tracer *t, const struct token *changes);
 
 /* The first line: the sum of all accounts. Before, the caller has to open them: all in one transaction, whose

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one that acknowledges
-# writes too early, one whose replica stays behind, one that does not sync and one that starts with a damaged journal are
-# each found out.
+# writes too early, one whose replica stays behind, one that does not sync, one that starts with a damaged journal and
+# one that keeps keys for ever and tells watchers nothing are each found out.
 # Long: it takes a minute.
 source "$(dirname "$0")/../lib/cluster.sh"
 chaos=$(cd "$(dirname "$0")/../../scripts/chaos" && pwd)
@@ -16,11 +16,15 @@ without() { # PROMISE CODE WORDS COMMAND...
     say "without $1: found out after $((SECONDS - begin)) s"
 }
 
-# It waits for a minute, beside what follows.
+# These two wait for a minute, beside what follows.
 DKV_BROKEN=backlog "$BIN/dkvctl" chaos run --seconds 5 --seed 1 --faults kill --clients 1 --shards 1 --out "$DIR/backlog" \
     >"$DIR/backlog.log" 2>&1 &
 backlog=$!
 OTHERS+=("$backlog")
+DKV_BROKEN=expiry,cursors "$BIN/dkvctl" chaos run --seconds 5 --seed 1 --faults slow-link --clients 7 --shards 1 \
+    --out "$DIR/idle" >"$DIR/idle.log" 2>&1 &
+idle=$!
+OTHERS+=("$idle")
 
 # This seed cuts off every node for longer than an election takes, twice as long at least: in a shorter time nobody writes
 # anything that a leader left alone could miss.
@@ -33,6 +37,11 @@ wait "$backlog" || code=$?
 [[ $code == 9 && $(<"$DIR/backlog.log") == *'BAD: not all replicas catch up while clients write: shard 1 at n1,'* ]] ||
     fail "without backlog it says ($code): $(<"$DIR/backlog.log")"
 say "without backlog: found out"
+code=0
+wait "$idle" || code=$?
+[[ $code == 9 && $(<"$DIR/idle.log") == *'BAD: a key does not expire; a watcher is not told of what was acknowledged'* ]] ||
+    fail "without expiry and cursors it says ($code): $(<"$DIR/idle.log")"
+say "without expiry and cursors: found out"
 [[ $(id -u) == 0 ]] || { say "NOT SHOWN: a power cut needs root" && exit 0; }
 
 # What is lost is what the kernel happens not to have written yet: writes, or so much that a node cannot go on.

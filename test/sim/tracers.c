@@ -6,7 +6,6 @@
 
 #include "base/mem.h"
 #include "chaos/trace.h"
-#include "check/facts.h"
 #include "check/record.h"
 #include "sim/caller.h"
 #include "sim/judge.h"
@@ -41,6 +40,7 @@ struct tracers {
     char *lines; /* what trace.out becomes */
     size_t lines_bytes;
     struct worker workers[CLIENTS];
+    struct token changes; /* that watchers are to hear */
     uint64_t think_ms;
     uint64_t reset_ms;
     uint64_t last_us;
@@ -102,6 +102,7 @@ void tracers_free(struct tracers *t)
     }
     free(t->lines);
     buf_fini(&t->bank);
+    token_fini(&t->changes);
     ring_free(t->ring);
     mem_free(t);
 }
@@ -131,6 +132,7 @@ static void worker_done(struct client_call *call)
     uint64_t lines = all->trace.lines;
     dkv_err err = call->reply.err;
     trace_end(t, tracers_now(all));
+    trace_note_change(t, &all->changes);
     worker_trace(w, err_text(err));
     w->busy = false;
     w->silent = w->late && err == DKV_OK && all->trace.lines == lines;
@@ -197,7 +199,7 @@ static void worker_turn(struct worker *w)
 {
     struct tracers *t = w->all;
     enum trace_part part = w->tracer.part;
-    bool goes_on = part == PART_WATCH ? !w->tracer.lost : !t->stopped;
+    bool goes_on = part == PART_WATCH || !t->stopped;
     if (!w->busy && goes_on && t->sim->world->now_ms >= w->again_ms) {
         if (part == PART_BANK && !t->open) {
             tracers_open_bank(t, w);
@@ -256,27 +258,9 @@ bool tracers_are_idle(const struct tracers *t)
     bool idle = !tracers_write(t) && tracers_have_expired(t);
     for (uint32_t i = 0; i < CLIENTS; i++) {
         const struct worker *w = &t->workers[i];
-        idle = idle && (w->tracer.part != PART_WATCH || w->silent || w->tracer.lost);
+        idle = idle && (w->tracer.part != PART_WATCH || w->silent);
     }
     return idle;
-}
-
-/* Whoever watched to the end was told of everything: cursors do not stand still. */
-static void tracers_check_heard(const struct tracers *t, const struct history *h)
-{
-    const struct facts *facts = history_facts(h);
-    struct slice prefix = slice_str("t/");
-    for (uint32_t i = 0; i < facts_watches(facts); i++) {
-        const struct fact_watch *w = facts_watch(facts, i);
-        for (uint32_t k = 0; k < facts_count(facts); k++) {
-            const struct fact *f = facts_get(facts, k);
-            if (f->kind == FACT_WRITE && slice_has_prefix(history_key_name(h, f->key), prefix) &&
-                f->id > facts_place(facts, w->to, f->shard)) {
-                sim_violation(t->sim, "a watcher was never told of id %llu of shard %u (line %u)",
-                              (unsigned long long)f->id, f->shard, f->line);
-            }
-        }
-    }
 }
 
 static void tracers_save(const struct tracers *t)
@@ -312,13 +296,14 @@ static struct history *tracers_read(const struct tracers *t)
 
 void tracers_check(struct tracers *t)
 {
-    bool lost = false;
     tracers_leave(t);
     for (uint32_t i = 0; i < CLIENTS; i++) {
         struct tracer *watcher = &t->workers[i].tracer;
-        lost = lost || watcher->lost;
         if (watcher->part == PART_WATCH) {
             trace_watch_end(watcher);
+        }
+        if (trace_is_behind(watcher, &t->changes)) {
+            sim_violation(t->sim, "tracer %u was never told of the last changes", i);
         }
         if (watcher->lost && !tracers_may_lose(t)) {
             sim_violation(t->sim, "tracer %u was told that events had gone", i);
@@ -334,9 +319,6 @@ void tracers_check(struct tracers *t)
     }
     struct history *h = tracers_read(t);
     judge_history(t->sim, h);
-    if (!lost) {
-        tracers_check_heard(t, h);
-    }
     t->sim->totals.traced += t->trace.lines;
     history_free(h);
 }

@@ -19,7 +19,7 @@ void tracers_turn(struct tracers *t);
 /* From now on only watchers go on. */
 void tracers_stop(struct tracers *t);
 
-/* Nothing else is on its way, no lease lasts, and the watchers hear nothing any more. */
+/* Nothing else is on its way, no lease or time to live lasts, and the watchers hear nothing any more. */
 bool tracers_are_idle(const struct tracers *t);
 
 /* They are idle, and leave. Judge what they told; a violation ends the process. */

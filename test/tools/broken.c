@@ -1,5 +1,5 @@
 /* broken.c - a dkvd that breaks one promise, so that whoever judges it can be seen to notice
- * (test/integration/chaos-can-fail.sh). $DKV_BROKEN says which:
+ * (test/integration/chaos-can-fail.sh). $DKV_BROKEN says which, or several:
  *
  *   reads    every replica answers every read from what it has, and asks nobody; it says that they are stale,
  *            which is no excuse
@@ -7,10 +7,13 @@
  *   backlog  a node that was started again takes no entries of its shards
  *   syncs    nothing is synced to the disk
  *   journal  what stands behind the first damage in the journal is taken for never written
+ *   expiry   no key expires
+ *   cursors  a watch that brings a cursor is refused
  *
  * The calls that matter are wrapped by the linker (-Wl,--wrap, local.mk), so that nothing of this is in dkvd.
  */
 #include "front/promise.h"
+#include "front/router.h"
 #include "shard/node_internal.h"
 #include "shard/replica_internal.h"
 #include "wal/batch.h"
@@ -21,7 +24,7 @@
 static bool broken(const char *promise)
 {
     const char *which = getenv("DKV_BROKEN");
-    return which != NULL && strcmp(which, promise) == 0;
+    return which != NULL && strstr(which, promise) != NULL;
 }
 
 /* The linker's names: __real_ is dkvd's own, __wrap_ is what everybody else calls.
@@ -46,6 +49,10 @@ bool __wrap_batch_find(struct slice at, uint64_t *offset, uint32_t seed, uint64_
                        struct batch_header *out);
 bool __real_batch_has_body(struct slice at, const struct batch_header *h);
 bool __wrap_batch_has_body(struct slice at, const struct batch_header *h);
+uint64_t __real_state_next_expiry(const struct state *s);
+uint64_t __wrap_state_next_expiry(const struct state *s);
+void __real_watch_route(struct router_call *call);
+void __wrap_watch_route(struct router_call *call);
 
 /* It is called in every turn, for every replica. */
 bool __wrap_replica_wants_round(const struct replica *r, bool rested)
@@ -123,5 +130,19 @@ bool __wrap_batch_has_body(struct slice at, const struct batch_header *h)
     bool good = __real_batch_has_body(at, h);
     damaged = good || !broken("journal") ? damaged : h->generation;
     return good;
+}
+
+uint64_t __wrap_state_next_expiry(const struct state *s)
+{
+    return broken("expiry") ? UINT64_MAX : __real_state_next_expiry(s);
+}
+
+void __wrap_watch_route(struct router_call *call)
+{
+    if (broken("cursors") && call->request.token.len > 0) {
+        router_fail(call, DKV_UNAVAILABLE, NULL);
+    } else {
+        __real_watch_route(call);
+    }
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

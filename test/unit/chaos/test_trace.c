@@ -25,7 +25,7 @@ START_TEST(a_watcher_is_behind_until_it_has_passed_what_was_acknowledged)
         bool behind;
     } cases[] = {
         {PART_KEYS, OP_PUT, DKV_OK, 7, false, true},   {PART_KEYS, OP_PUT, DKV_OK, 8, false, false},
-        {PART_KEYS, OP_PUT, DKV_OK, 7, true, false},   {PART_KEYS, OP_PUT, DKV_UNKNOWN, 7, false, false},
+        {PART_KEYS, OP_PUT, DKV_OK, 7, true, true},    {PART_KEYS, OP_PUT, DKV_UNKNOWN, 7, false, false},
         {PART_PULSE, OP_PUT, DKV_OK, 7, false, false}, {PART_KEYS, OP_GET, DKV_OK, 7, false, false},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -43,17 +43,32 @@ START_TEST(a_watcher_is_behind_until_it_has_passed_what_was_acknowledged)
 }
 END_TEST
 
-START_TEST(a_watcher_that_lost_events_tells_how_far_it_had_come)
+START_TEST(a_watcher_without_a_cursor_is_behind)
+{
+    const struct token none = {0};
+    ck_assert(trace_is_behind(&(struct tracer){.part = PART_WATCH}, &none));
+    ck_assert(!trace_is_behind(&(struct tracer){.part = PART_KEYS}, &none));
+}
+END_TEST
+
+START_TEST(a_watcher_that_lost_events_tells_how_far_it_had_come_and_goes_on_as_another)
 {
     char text[256] = {0};
     struct trace tr = {.out = fmemopen(text, sizeof text - 1, "w")};
     struct tracer watcher = watcher_at(&tr, 8);
+    struct tracer later = watcher_at(&tr, 21);
     ck_assert_ptr_nonnull(tr.out);
-    watcher.lost = true;
+    watcher.kind = TRACE_WATCH;
+    watcher.call.reply = (struct reply){.err = DKV_COMPACTED, .token = buf_slice(&later.cursor)};
+    trace_end(&watcher, 1);
     trace_watch_end(&watcher);
     ck_assert_int_eq(fclose(tr.out), 0);
-    ck_assert_ptr_nonnull(strstr(text, "\"token\":{\"1\":7}"));
+    ck_assert_str_eq(
+        text,
+        "{\"client\":0,\"op\":\"watch\",\"prefix\":true,\"seen\":{},\"token\":{\"1\":7}}\n"
+        "{\"client\":1000,\"op\":\"watch\",\"prefix\":true,\"seen\":{\"1\":20},\"token\":{\"1\":20}}\n");
     tracer_fini(&watcher);
+    tracer_fini(&later);
 }
 END_TEST
 
@@ -62,7 +77,8 @@ Suite *trace_suite(void)
     Suite *s = suite_create("trace");
     TCase *c = tcase_create("trace");
     tcase_add_test(c, a_watcher_is_behind_until_it_has_passed_what_was_acknowledged);
-    tcase_add_test(c, a_watcher_that_lost_events_tells_how_far_it_had_come);
+    tcase_add_test(c, a_watcher_without_a_cursor_is_behind);
+    tcase_add_test(c, a_watcher_that_lost_events_tells_how_far_it_had_come_and_goes_on_as_another);
     suite_add_tcase(s, c);
     return s;
 }
