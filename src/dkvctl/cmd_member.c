@@ -53,48 +53,53 @@ int cmd_member_list(struct ctl *ctl, int argc, char **argv)
 
 /* ---- replace ------------------------------------------------------------------------------------------ */
 
-/* How far a replaced node is. */
+/* How far a replaced node is. Under load a slow one never has all that is committed: hence the goals. */
 struct comeback {
-    size_t groups; /* that it belongs to */
-    size_t done;   /* where it votes, and has all that is committed */
+    struct slice node;
+    uint64_t epoch;             /* of the map with its new replicas */
+    size_t groups;              /* that it belongs to */
+    size_t done;                /* where it votes, and has the log up to the goal */
+    uint64_t goals[SHARDS_MAX]; /* by group: what was committed when it was first seen to vote; 0: not yet */
 };
 
-static void comeback_add(struct comeback *c, const struct shard_view *v, struct slice node)
+static void comeback_add(struct comeback *c, const struct shard_view *v)
 {
     bool belongs = false;
     bool done = false;
     for (size_t i = 0; i < v->replica_count; i++) {
-        belongs = belongs || slice_eq(v->replicas[i], node);
+        belongs = belongs || slice_eq(v->replicas[i], c->node);
     }
-    for (size_t i = 0; i < v->member_count; i++) {
+    for (size_t i = 0; i < v->member_count && v->leads && v->id < SHARDS_MAX; i++) {
         const struct shard_member *m = &v->members[i];
-        done = done ||
-               (slice_eq(m->node, node) && slice_eq(m->role, slice_str("voter")) && m->match >= v->commit);
+        if (slice_eq(m->node, c->node) && slice_eq(m->role, slice_str("voter"))) {
+            c->goals[v->id] = c->goals[v->id] == 0 ? v->commit : c->goals[v->id];
+            done = m->match >= c->goals[v->id];
+        }
     }
     c->groups += belongs;
     c->done += belongs && done;
 }
 
-/* False: nobody answered, or not all shards have a leader that could tell; or the map was older than epoch,
- * and so took the node's former replicas for its own. */
-static bool comeback_look(struct ctl *ctl, struct status_view *s, struct slice node, uint64_t epoch,
-                          struct comeback *c)
+/* False: nobody answered, or not all shards have a leader that could tell; or the map was an older one, and
+ * so took the node's former replicas for its own. */
+static bool comeback_look(struct ctl *ctl, struct status_view *s, struct comeback *c)
 {
     struct reply rep;
     struct shard_view v;
-    *c = (struct comeback){0};
+    c->groups = 0;
+    c->done = 0;
     session_renew(ctl);
-    if (session_status(ctl, s, &rep) != DKV_OK || s->epoch < epoch) {
+    if (session_status(ctl, s, &rep) != DKV_OK || s->epoch < c->epoch) {
         return false;
     }
     bool all = status_view_meta(s, &v);
     if (all) {
-        comeback_add(c, &v, node);
+        comeback_add(c, &v);
     }
     for (uint32_t i = 0; i < s->count; i++) {
         if (status_view_at(s, i, &v)) {
             all = all && v.leads;
-            comeback_add(c, &v, node);
+            comeback_add(c, &v);
         }
     }
     return all;
@@ -104,12 +109,12 @@ static bool comeback_look(struct ctl *ctl, struct status_view *s, struct slice n
 static int replace_wait(struct ctl *ctl, struct slice node, uint64_t epoch, uint64_t limit_ms)
 {
     struct status_view s = {0};
-    struct comeback c = {0};
+    struct comeback c = {.node = node, .epoch = epoch};
     size_t told = SIZE_MAX;
     uint64_t end_us = session_now_us() + limit_ms * 1000;
     bool done = false;
     while (!done && (limit_ms == 0 || session_now_us() < end_us)) {
-        bool known = comeback_look(ctl, &s, node, epoch, &c);
+        bool known = comeback_look(ctl, &s, &c);
         done = known && c.groups > 0 && c.done == c.groups;
         if (known && c.done != told) {
             told = c.done;

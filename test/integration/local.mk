@@ -58,7 +58,7 @@ integration_tests = \
 	test/integration/recover-apply.sh \
 	test/integration/recover.sh \
 	test/integration/refusals.sh \
-	test/integration/replace-idle.sh \
+	test/integration/replace-wait.sh \
 	test/integration/request-id.sh \
 	test/integration/resp.sh \
 	test/integration/resp-multi.sh \
