@@ -29,6 +29,9 @@ expect 3 ctl get never
 expect_out alive sh -c 'HOLDER=$$ exec nohup "$@"' - "$BIN/dkvctl" -e "$ENDPOINTS" -q lock "$lock" -- \
     sh -c 'kill -HUP $HOLDER $PPID $$; echo alive'
 
+# A command that tells its parent that it is ready is not ended for that.
+expect_out alive ctl -q lock "$lock" -- sh -c 'kill -USR1 $PPID; sleep 0.2; echo alive'
+
 # Each holder writes two lines; between them no other may.
 hold() { # WHO
     local i
