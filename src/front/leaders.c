@@ -102,7 +102,7 @@ void leaders_transfer(struct router_call *call)
 static void leaders_follow_replace(struct router_call *call)
 {
     struct router *r = call->router;
-    struct reply reply = {.err = DKV_OK};
+    struct reply reply = {.err = DKV_OK, .epoch = call->replacing.epoch};
     if (node_map(r->config.node)->epoch >= call->replacing.epoch || router_now(r) >= call->deadline_ms) {
         router_answer(call, &reply);
     } else {
