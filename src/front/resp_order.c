@@ -1,7 +1,7 @@
 /* resp_order.c - see resp_order.h. Two keys with one hash are taken for the same, which costs a wait.
  *
  * Of the keys in a bucket that are one, the first is free, and if it is only read those behind it are, too,
- * up to the first that is written. */
+ * up to the first that is written; unless they were answered early (order_leave()). */
 #include "base/mem.h"
 #include "front/resp_bundle.h"
 #include "front/resp_internal.h"
@@ -162,17 +162,22 @@ static void order_go_together(struct link *bucket, const struct resp_key *first)
     bundle_send(asks, n);
 }
 
-/* key has left: the next is free, or all that are only read up to one that is written. */
+/* key has left: the next is free, or all that are only read up to one that is written. Reads that are asked
+ * again may overtake each other again: so only twice as many go as have just kept their order, or n of them
+ * would cost n * n requests. */
 static void order_leave(const struct resp_key *key)
 {
     struct link *bucket = order_bucket(key);
     struct resp_key *next = order_find(bucket, bucket->next, key, true);
+    uint32_t kept = key->kept + 1;
+    uint64_t room = key->ask->turn.writes ? UINT64_MAX : 2 * (uint64_t)kept;
     if (next != NULL) {
+        next->kept = next->is_free ? kept : 0;
         uint64_t index = key->ask->turn.index > key->index ? key->ask->turn.index : key->index;
         next->index = index > next->index ? index : next->index;
     }
     bool writes = next != NULL && next->ask->turn.writes;
-    while (next != NULL && !next->is_free && next->ask->turn.writes == writes) {
+    for (; room > 0 && next != NULL && !next->is_free && next->ask->turn.writes == writes; room--) {
         struct resp_key *after = writes ? NULL : order_find(bucket, next->link.next, key, true);
         if (order_set_free(next)) {
             if (next->ask->turn.keys == 1) {

@@ -46,6 +46,7 @@ struct resp_key {
     struct resp_ask *ask;
     uint64_t hash;  /* its position on the ring */
     bool is_free;   /* no former command is in the way */
+    uint32_t kept;  /* reads just before it that were under way with it, and kept their order */
     uint64_t index; /* of the log: a former read saw the key's shard as of then; 0: none was under way */
 };
 

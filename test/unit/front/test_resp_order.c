@@ -175,6 +175,32 @@ START_TEST(many_commands_sent_at_once_take_no_longer_than_a_few)
 }
 END_TEST
 
+/* A short read overtakes the long one before it, and is asked again: but not with all behind it, each time. */
+START_TEST(reads_that_overtake_each_other_are_asked_a_few_times_at_most)
+{
+    struct world *w = running(3, 1);
+    const struct tally *tally = &w->hosts[1].router->tally;
+    struct hall hall;
+    struct guest guest;
+    struct buf all = {0};
+    hall_open(&hall, w, 1);
+    guest_call(&guest, &hall);
+    ck_assert_str_eq(guest_ask(&guest, "MSET {t}a 1 {t}b 2"), "+OK");
+    for (int i = 0; i < 300; i++) {
+        buf_put_text(&all, "MGET {t}a {t}b\r\nGET {t}a\r\n");
+    }
+    buf_reset(&guest.heard);
+    guest_send_text(&guest, buf_text(&all));
+    hall_pass(&hall, 10000);
+    ck_assert_uint_eq(guest.heard.len, 300 * strlen("*2..$1..1..$1..2..$1..1.."));
+    ck_assert_uint_le(tally->answered[PROTO_RESP][OP_GET][DKV_OK], 4 * 300);
+    buf_fini(&all);
+    guest_fini(&guest);
+    hall_close(&hall);
+    world_free(w);
+}
+END_TEST
+
 Suite *resp_order_suite(void)
 {
     Suite *s = suite_create("resp_order");
@@ -186,6 +212,7 @@ Suite *resp_order_suite(void)
     tcase_add_loop_test(t, writes_of_keys_with_one_tag_keep_their_order, 0, sizeof flags / sizeof flags[0]);
     tcase_add_loop_test(t, many_commands_sent_at_once_take_no_longer_than_a_few, 0,
                         sizeof streams / sizeof streams[0]);
+    tcase_add_test(t, reads_that_overtake_each_other_are_asked_a_few_times_at_most);
     suite_add_tcase(s, t);
     return s;
 }
