@@ -175,7 +175,7 @@ START_TEST(many_commands_sent_at_once_take_no_longer_than_a_few)
 }
 END_TEST
 
-/* A short read overtakes the long one before it, and is asked again: but not with all behind it, each time. */
+/* A short read overtakes the long one before it, and is asked again: but not with all behind it. */
 START_TEST(reads_that_overtake_each_other_are_asked_a_few_times_at_most)
 {
     struct world *w = running(3, 1);
