@@ -118,11 +118,10 @@ static bool keeper_has_shared(const struct keeper *k, const siginfo_t *info)
 static void keeper_on_signal(struct keeper *k, int number, const siginfo_t *info)
 {
     bool is_passed = number == SIGINT || number == SIGTERM || (number == SIGHUP && !process_is_nohup());
-    bool is_end = number == KEEPER_END && info->si_pid == getppid(); /* a program may mean "ready" by it */
-    k->ends_all = k->ends_all || is_passed || is_end || number == KEEPER_KILL;
+    k->ends_all = k->ends_all || is_passed || number == KEEPER_END || number == KEEPER_KILL;
     if (number == SIGCHLD) {
         keeper_reap(k);
-    } else if (is_end) {
+    } else if (number == KEEPER_END) {
         keeper_signal_program(k, SIGTERM);
         keeper_lose_patience(k);
     } else if (number == KEEPER_KILL) {

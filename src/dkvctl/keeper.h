@@ -18,7 +18,7 @@
 #include <signal.h>
 
 #define KEEPER_PROGRAM   "/proc/self/exe"
-#define KEEPER_END       SIGUSR1 /* from its parent: SIGTERM for the program, and 5 s later SIGKILL for all */
+#define KEEPER_END       SIGRTMIN /* to the keeper: SIGTERM for the program, 5 s later SIGKILL for all */
 #define KEEPER_PID_BYTES 16u
 
 /* The arguments of KEEPER_PROGRAM for a keeper of that program; both lists are ended by NULL. To be freed,

@@ -172,9 +172,9 @@ static void order_leave(const struct resp_key *key)
     uint32_t kept = key->kept + 1;
     uint64_t room = key->ask->turn.writes ? UINT64_MAX : 2 * (uint64_t)kept;
     if (next != NULL) {
-        next->kept = next->is_free ? kept : 0;
         uint64_t index = key->ask->turn.index > key->index ? key->ask->turn.index : key->index;
         next->index = index > next->index ? index : next->index;
+        next->kept = next->is_free ? kept : 0;
     }
     bool writes = next != NULL && next->ask->turn.writes;
     for (; room > 0 && next != NULL && !next->is_free && next->ask->turn.writes == writes; room--) {

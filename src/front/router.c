@@ -121,8 +121,8 @@ void router_answer(struct router_call *call, struct reply *reply)
         reply->log_time = 0; /* no business of clients */
     }
     if (!reply->forwarded) {
-        reply->node = slice_str(node_name(r->config.node));
         uint64_t epoch = node_map(r->config.node)->epoch;
+        reply->node = slice_str(node_name(r->config.node));
         reply->epoch = reply->epoch > epoch ? reply->epoch : epoch; /* a replacement may know of the next */
         reply->shard = call->shard;
         bool has_shard = call->shard != META_GROUP || op_is_for_leader(call->request.op); /* 0 is also none */
