@@ -29,9 +29,6 @@ expect 3 ctl get never
 expect_out alive sh -c 'HOLDER=$$ exec nohup "$@"' - "$BIN/dkvctl" -e "$ENDPOINTS" -q lock "$lock" -- \
     sh -c 'kill -HUP $HOLDER $PPID $$; echo alive'
 
-# A command that tells its parent that it is ready is not ended for that.
-expect_out alive ctl -q lock "$lock" -- sh -c 'kill -USR1 $PPID; sleep 0.2; echo alive'
-
 # Each holder writes two lines; between them no other may.
 hold() { # WHO
     local i
@@ -85,9 +82,10 @@ wait "$holder" || code=$?
 process_is_gone "$job" || fail "the lock was given back while a job of its command went on"
 expect 0 ctl lock "$lock" --wait 0s -- true
 
-# What a command leaves that ends unasked is left alone.
+# What a command leaves that ends unasked is left alone; also if it has told its parent that it is ready, which the keeper
+# hears before it hears of the end.
 rm "$DIR/job.pid"
-expect 0 ctl lock "$lock" -- sh -c 'sh "$@" >&- 2>&- &' - "$DIR/job" "$DIR/job.pid" exit
+expect_out alive ctl -q lock "$lock" -- sh -c 'sh "$@" >&- 2>&- & kill -USR1 $PPID; echo alive' - "$DIR/job" "$DIR/job.pid" exit
 wait_until 20 "a daemon" test -s "$DIR/job.pid"
 kill "$(<"$DIR/job.pid")" || fail "the daemon of a command was ended"
 

@@ -146,7 +146,8 @@ static const struct {
     {"MGET 1 2 3 4", "GET 1", true},  /* the former takes longer */
     {"INCR text", "INCR text", true}, /* none can be done */
     {"SETNX text a", "SETNX text b", true}, {"PERSIST ", "PERSIST ", false},
-    {"INCR {t}", "DEL {t}", false},         {"GET {t}", "EXISTS {t}", false},
+    {"INCR {t}", "DEL {t}", false}, /* plain writes of one tag go as bundles */
+    {"GET {t}", "EXISTS {t}", false},
 };
 
 /* Each alone would take a round to the disks or more, one after the other seconds. */
