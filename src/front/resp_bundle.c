@@ -3,24 +3,27 @@
 
 #include "front/resp_internal.h"
 
-_Static_assert(BUNDLE_MAX <= TXN_OPS_MAX, "a bundle could be more than a transaction may be");
+#define BUNDLE_BYTES   (TXN_BYTES_MAX / 4) /* of its requests */
+#define BUNDLE_SHORTER 4u                  /* times, after a refusal */
 
-struct bundle {
-    struct router_call call;
-    struct buf body;
-    uint32_t n;
-    struct resp_ask *asks[BUNDLE_MAX];
-};
+/* ---- parts -------------------------------------------------------------------------------------------- */
 
-bool bundle_takes(const struct resp_ask *a)
+static bool part_has_body(const struct request *q)
 {
-    const struct request *q = &a->ask.call.request;
-    bool is_plain = q->condition <= CONDITION_PRESENT && !q->want_previous;
-    return !a->turn.is_alone && a->turn.keys == 1 &&
-           (q->op == OP_INCR || (is_plain && (q->op == OP_PUT || q->op == OP_DELETE || q->op == OP_TOUCH)));
+    return q->op == OP_MGET || q->op == OP_MPUT || q->op == OP_TXN;
 }
 
-struct txn_op bundle_op(const struct request *q)
+uint32_t part_ops(const struct request *q)
+{
+    struct txn_reader r;
+    if (!part_has_body(q)) {
+        return q->want_previous ? 2 : 1;
+    }
+    txn_reader_init(&r, q->value);
+    return r.counts.then_ops;
+}
+
+static struct txn_op part_op(const struct request *q)
 {
     static const enum txn_op_kind kinds[OPS_END] = {[OP_GET] = TXN_GET,
                                                     [OP_PUT] = TXN_PUT,
@@ -32,13 +35,107 @@ struct txn_op bundle_op(const struct request *q)
                                           [CONDITION_PRESENT] = TXN_IF_PRESENT};
     ensure(kinds[q->op] != 0);
     ensure(q->condition <= CONDITION_PRESENT);
-    return (struct txn_op){.kind = q->op == OP_GET && q->keys_only ? TXN_TTL : kinds[q->op],
+    return (struct txn_op){.kind = kinds[q->op],
                            .when = q->op == OP_INCR ? TXN_IF_NUMBER : whens[q->condition],
                            .key = q->key,
                            .value = q->value,
                            .ttl_ms = q->ttl_ms,
                            .delta = q->delta};
 }
+
+/* True: it gets a value. */
+static bool part_put_op(struct buf *body, const struct request *q, struct txn_op op)
+{
+    op.kind = q->keys_only ? TXN_TTL : op.kind;
+    txn_put_op(body, &op);
+    return op.kind == TXN_GET;
+}
+
+bool part_put(struct buf *body, const struct request *q)
+{
+    struct txn_reader r;
+    bool gets = q->want_previous && part_put_op(body, q, (struct txn_op){.kind = TXN_GET, .key = q->key});
+    if (!part_has_body(q)) {
+        return part_put_op(body, q, part_op(q)) || gets;
+    }
+    txn_reader_init(&r, q->value);
+    for (uint32_t i = 0; i < r.counts.then_ops; i++) {
+        gets = part_put_op(body, q, txn_next_op(&r)) || gets;
+    }
+    return gets;
+}
+
+static struct txn_result part_next_result(struct txn_results *results)
+{
+    struct txn_result result = {.id = 0};
+    return txn_next_result(results, &result) == DKV_OK ? result : (struct txn_result){.err = DKV_UNKNOWN};
+}
+
+struct reply part_reply(const struct request *q, struct txn_results *results, struct buf *scratch)
+{
+    uint32_t ops = part_ops(q);
+    if (part_has_body(q)) {
+        buf_reset(scratch);
+        txn_put_results(scratch, true, ops);
+        for (uint32_t i = 0; i < ops; i++) {
+            struct txn_result result = part_next_result(results);
+            txn_put_result(scratch, &result);
+        }
+        return (struct reply){.err = buf_ok(scratch) ? DKV_OK : DKV_UNKNOWN, .value = buf_slice(scratch)};
+    }
+    struct txn_result first = part_next_result(results); /* of two: what was there before */
+    struct txn_result last = ops == 2 ? part_next_result(results) : first;
+    uint64_t ttl_ms = 0;
+    bool is_timed = q->keys_only && text_parse_u64(first.value, &ttl_ms) == DKV_OK;
+    /* EXEC makes q anew for its answer, and by then a put whose time is over has become a delete. */
+    return (struct reply){.err = q->op == OP_DELETE && first.err != DKV_OK ? first.err : last.err,
+                          .value = first.value,
+                          .id = last.id,
+                          .version = last.version,
+                          .ttl_ms = is_timed ? ttl_ms : 0};
+}
+
+/* ---- who goes together -------------------------------------------------------------------------------- */
+
+static bool bundle_writes(const struct resp_ask *a)
+{
+    return op_is_write(a->ask.call.request.op);
+}
+
+bool bundle_begin(struct bundle_row *row, struct resp_ask *first)
+{
+    row->n = row->taken = row->ops = 0;
+    row->bytes = 0;
+    row->asks[0] = first;
+    return bundle_writes(first) && bundle_add(row, first);
+}
+
+bool bundle_add(struct bundle_row *row, struct resp_ask *next)
+{
+    if (row->n >= next->turn.most || row->n >= row->asks[0]->turn.most ||
+        (next->command->flags & RESP_NO_MULTI) != 0 || next->consistency != READ_LINEARIZABLE ||
+        (!bundle_writes(next) && !door_can_expect(next->ask.conn, TXN_BYTES_MAX))) {
+        return false;
+    }
+    row->ops += part_ops(&next->ask.call.request);
+    row->bytes += next->ask.copy.len + next->ask.body.len;
+    if (row->ops > BUNDLE_MAX || row->bytes > BUNDLE_BYTES) {
+        return false;
+    }
+    row->asks[row->n++] = next;
+    row->taken = bundle_writes(next) ? row->n : row->taken;
+    return true;
+}
+
+/* ---- on its way --------------------------------------------------------------------------------------- */
+
+struct bundle {
+    struct router_call call;
+    struct buf body;
+    size_t expected_bytes; /* for its reads; a write that finds a value has its own weight */
+    uint32_t n;
+    struct resp_ask *asks[];
+};
 
 /* A limit of the whole says nothing of each. */
 static bool bundle_falls_apart(dkv_err err)
@@ -47,71 +144,82 @@ static bool bundle_falls_apart(dkv_err err)
            err == DKV_NO_SPACE;
 }
 
-static void bundle_free(struct bundle *b)
-{
-    buf_fini(&b->body);
-    mem_free(b);
-}
-
-/* One by one, from the first on. */
+/* The first goes alone, and the others wait for it again. */
 static void bundle_unpack(struct resp_ask *const *asks, uint32_t n)
 {
-    for (uint32_t i = 0; i < n; i++) {
-        asks[i]->turn.is_alone = true;
-        asks[i]->turn.wanted = i > 0;
-        asks[i]->keys[0].is_free = i == 0;
+    for (uint32_t i = 1; i < n; i++) {
+        asks[i]->turn.most = n / BUNDLE_SHORTER;
+        asks[i]->turn.wanted = 1;
+        asks[i]->keys[0].is_free = false;
         ask_hold(&asks[i]->ask);
     }
     ask_go(&asks[0]->ask);
 }
 
+static void bundle_tell(const struct bundle *b, const struct reply *reply)
+{
+    struct txn_results results = {.n = 0};
+    struct buf scratch = {0};
+    dkv_err err = reply->err;
+    if (err == DKV_OK && txn_results_init(&results, reply->value) != DKV_OK) {
+        err = DKV_UNKNOWN;
+    }
+    for (uint32_t i = 0; i < b->n; i++) {
+        struct request *q = &b->asks[i]->ask.call.request;
+        struct reply own = err == DKV_OK ? part_reply(q, &results, &scratch) : (struct reply){.err = err};
+        own.detail = reply->detail;
+        own.repeated = reply->repeated && op_is_write(q->op);
+        if (own.err == DKV_UNKNOWN && !op_is_write(q->op)) { /* it has changed nothing, for certain */
+            own = (struct reply){.err = DKV_UNAVAILABLE,
+                                 .detail = slice_str("the writes around this read had no answer in time")};
+        }
+        router_count_as(&b->call, q, &own);
+        resp_incr_see(q, &own);
+        ask_hear(&b->asks[i]->ask, &own);
+    }
+    buf_fini(&scratch);
+}
+
 static void bundle_on_reply(struct router_call *call, const struct reply *reply)
 {
     struct bundle *b = CONTAINER(call, struct bundle, call);
-    struct txn_results results = {.n = 0};
-    if (bundle_falls_apart(reply->err) && b->asks[0]->ask.conn->stream != NULL) {
+    struct conn *c = b->asks[0]->ask.conn;
+    door_expect_no_more(c, b->expected_bytes);
+    if (bundle_falls_apart(reply->err) && c->stream != NULL) {
         bundle_unpack(b->asks, b->n);
-        bundle_free(b);
-        return;
+    } else {
+        bundle_tell(b, reply);
     }
-    dkv_err err = reply->err == DKV_OK ? txn_results_init(&results, reply->value) : reply->err;
-    for (uint32_t i = 0; i < b->n; i++) {
-        struct txn_result one = {.err = err};
-        if (err == DKV_OK && txn_next_result(&results, &one) != DKV_OK) {
-            one.err = DKV_UNKNOWN; /* it was carried out, but nobody can say with what result */
-        }
-        struct ask *ask = &b->asks[i]->ask;
-        struct reply own = {.err = one.err,
-                            .detail = reply->detail,
-                            .value = one.value,
-                            .id = one.id,
-                            .version = one.version,
-                            .repeated = reply->repeated};
-        router_count_as(call, &ask->call.request, &own);
-        resp_incr_see(&ask->call.request, &own);
-        ask_hear(ask, &own);
-    }
-    bundle_free(b);
+    buf_fini(&b->body);
+    mem_free(b);
 }
 
-void bundle_send(struct resp_ask *const *asks, uint32_t n)
+void bundle_send(const struct bundle_row *row)
 {
-    struct bundle *b = n == 1 ? NULL : mem_alloc(sizeof *b);
+    struct conn *c = row->asks[0]->ask.conn;
+    const uint32_t n = row->taken;
+    struct bundle *b = n <= 1 ? NULL : mem_alloc(sizeof *b + n * sizeof(struct resp_ask *));
+    struct txn_counts counts = {.then_ops = 0};
     if (b == NULL) {
-        bundle_unpack(asks, n);
+        bundle_unpack(row->asks, n);
         return;
     }
     *b = (struct bundle){.n = n};
-    txn_put_counts(&b->body, &(struct txn_counts){.then_ops = n});
     for (uint32_t i = 0; i < n; i++) {
-        struct txn_op op = bundle_op(&asks[i]->ask.call.request);
-        txn_put_op(&b->body, &op);
-        b->asks[i] = asks[i];
-        ask_ride(&asks[i]->ask);
+        b->asks[i] = row->asks[i];
+        counts.then_ops += part_ops(&b->asks[i]->ask.call.request);
     }
+    txn_put_counts(&b->body, &counts);
+    for (uint32_t i = 0; i < n; i++) {
+        if (part_put(&b->body, &b->asks[i]->ask.call.request) && !bundle_writes(b->asks[i])) {
+            b->expected_bytes = TXN_BYTES_MAX;
+        }
+        ask_ride(&b->asks[i]->ask);
+    }
+    door_expect(c, b->expected_bytes);
     b->call.request = (struct request){.op = OP_TXN, .value = buf_slice(&b->body)};
     b->call.message_bytes = b->body.len;
     b->call.cb = bundle_on_reply;
     b->call.proto = PROTO_RESP;
-    router_submit(asks[0]->ask.conn->door->router, &b->call);
+    router_submit(c->door->router, &b->call);
 }

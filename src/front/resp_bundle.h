@@ -1,25 +1,50 @@
-/* resp_bundle.h - plain writes of one connection to one key or tag, as one log entry.
+/* resp_bundle.h - commands of one connection about one key or tag, as one log entry.
  *
- * Such commands take effect one after the other, so each would wait for the one before it to be on the disks
- * of a majority. Those that wait already are put into one transaction, whose results are theirs. */
+ * Such commands take effect one after the other, so each would wait for the write before it to be on the
+ * disks of a majority. Those that wait already are put into one transaction, whose results are theirs:
+ *
+ *   GET  [ SET  GET  MSET  TTL  EXEC  PERSIST ]  GET  GET
+ *
+ * A bundle begins and ends with a write: reads alone need no log. Outside of bundles stay commands about
+ * several tags or of several steps (APPEND), stale reads, which have to work without a quorum, and reads
+ * while the connection has no room for what they may find: behind a later write nobody can ask them again.
+ *
+ * If the store refuses the whole for a limit, its commands go in shorter bundles, in the end one by one. */
 #ifndef DKV_FRONT_RESP_BUNDLE_H
 #define DKV_FRONT_RESP_BUNDLE_H
 
+#include "base/limits.h"
 #include "proto/txn.h"
 
 struct resp_ask;
 
-#define BUNDLE_MAX 256u
+#define BUNDLE_MAX TXN_MIXED_MAX /* operations, and so commands */
 
-/* Can it be a part of one? Not if it wants to know what was there, or has a condition but NX and XX. */
-bool bundle_takes(const struct resp_ask *a);
+/* Commands that could go together, in their order. */
+struct bundle_row {
+    uint32_t n;
+    uint32_t taken; /* of them: up to the last write; 0 or 1: the first goes alone */
+    uint32_t ops;
+    size_t bytes;
+    struct resp_ask *asks[BUNDLE_MAX];
+};
 
-/* A request about one key as a transaction's operation: of a get, put, delete, incr or touch, with no other
- * condition than whether the key is there. */
-struct txn_op bundle_op(const struct request *q);
+/* Begin a row; put the next command about that key or tag to it. False: no more can follow. */
+bool bundle_begin(struct bundle_row *row, struct resp_ask *first);
+bool bundle_add(struct bundle_row *row, struct resp_ask *next);
 
-/* Send these, which are held, in that order: n is 1 to BUNDLE_MAX. If the store refuses the whole for the
- * sake of one of them, each goes alone. */
-void bundle_send(struct resp_ask *const *asks, uint32_t n);
+/* Send the first, and those taken with it. They are held, and nothing else is in their way. */
+void bundle_send(const struct bundle_row *row);
+
+/* ---- a command's request as a part of a transaction; EXEC has such, too ------------------------------- */
+
+/* q is a get, put, delete, incr or touch with no other condition than whether the key is there; or it has a
+ * body without comparisons. How many operations it comes to, and those. True: a result may have a value. */
+uint32_t part_ops(const struct request *q);
+bool part_put(struct buf *body, const struct request *q);
+
+/* What the store would have answered to q alone. It takes its operations' results, and points into them or
+ * into scratch. Where they are missing nobody can say what was done: DKV_UNKNOWN. */
+struct reply part_reply(const struct request *q, struct txn_results *results, struct buf *scratch);
 
 #endif

@@ -227,23 +227,11 @@ static bool multi_make(struct resp_ask *one, struct conn *c, struct slice reques
     return buf_ok(&one->ask.body);
 }
 
-/* Its value is a body of operations, else it is one or two by itself. */
-static bool multi_has_body(const struct request *q)
-{
-    return q->op == OP_MGET || q->op == OP_MPUT || q->op == OP_TXN;
-}
-
 /* How many operations of the store a command comes to. False: a transaction cannot have it; that was told. */
 static bool multi_take_ops(const struct resp_ask *one, uint32_t *ops, const struct resp_out *out)
 {
     const struct resp_multi *multi = &one->ask.conn->as.resp.multi;
-    const struct request *q = &one->ask.call.request;
-    *ops = one->command->ask == NULL ? 0 : q->want_previous ? 2 : 1;
-    if (multi_has_body(q)) {
-        struct txn_reader r;
-        txn_reader_init(&r, q->value);
-        *ops = r.counts.then_ops;
-    }
+    *ops = one->command->ask == NULL ? 0 : part_ops(&one->ask.call.request);
     /* One about several keys may need several requests, of which this is the first. */
     bool is_whole = one->command->keys.last >= 0 || one->args.n == *ops * (uint32_t)one->command->keys.step;
     if (!is_whole || multi->commands == TXN_OPS_MAX || multi->ops + *ops > TXN_OPS_MAX) {
@@ -285,55 +273,27 @@ void multi_queue(struct resp_call *call, struct slice request)
 
 /* ---- EXEC: telling ------------------------------------------------------------------------------------ */
 
-/* What the store would have answered to that request alone; results are those of its operations. Of two the
- * first is a get: what was there before. */
-static struct reply exec_reply(const struct request *q, struct slice own)
-{
-    struct txn_results results;
-    struct txn_result first = {.err = DKV_UNKNOWN};
-    if (multi_has_body(q)) {
-        return (struct reply){.value = own};
-    }
-    dkv_err err = txn_results_init(&results, own);
-    err = err == DKV_OK ? txn_next_result(&results, &first) : err;
-    struct txn_result last = first;
-    err = err == DKV_OK && q->want_previous ? txn_next_result(&results, &last) : err;
-    err = err == DKV_OK ? first.err : err; /* of two: nothing was there before */
-    uint64_t ttl_ms = 0;
-    bool is_timed = q->keys_only && text_parse_u64(first.value, &ttl_ms) == DKV_OK;
-    return (struct reply){.err = err == DKV_OK ? last.err : err,
-                          .value = first.value,
-                          .id = last.id,
-                          .version = last.version,
-                          .ttl_ms = is_timed ? ttl_ms : 0};
-}
-
 static void exec_tell_one(struct conn *c, struct reader *queue, struct txn_results *results,
                           const struct resp_out *out)
 {
-    struct buf own = {0};
+    struct buf scratch = {0};
     struct resp_ask one;
     uint32_t ops = reader_u32(queue);
-    struct slice request = reader_blob(queue, MULTI_BYTES_MAX);
-    txn_put_results(&own, true, ops);
-    for (uint32_t i = 0; i < ops; i++) {
-        struct txn_result result = {.id = 0};
-        if (txn_next_result(results, &result) != DKV_OK) {
-            result = (struct txn_result){.err = DKV_UNKNOWN}; /* it was carried out: nobody can say how */
+    if (!multi_make(&one, c, reader_blob(queue, MULTI_BYTES_MAX), out)) { /* that was told */
+        struct txn_result passed;
+        while (ops > 0 && txn_next_result(results, &passed) == DKV_OK) {
+            ops--;
         }
-        txn_put_result(&own, &result);
-    }
-    bool is_made = multi_make(&one, c, request, out); /* else it was told */
-    if (is_made && one.command->ask == NULL) {
+    } else if (one.command->ask == NULL) {
         struct resp_call call = {.conn = c, .command = one.command, .args = one.args, .out = *out};
         one.command->say(&call);
-    } else if (is_made) {
-        struct reply reply = exec_reply(&one.ask.call.request, buf_slice(&own));
+    } else {
+        struct reply reply = part_reply(&one.ask.call.request, results, &scratch);
         resp_incr_see(&one.ask.call.request, &reply);
         (void)resp_tell_reply(&one, &reply, out);
     }
     buf_fini(&one.ask.body);
-    buf_fini(&own);
+    buf_fini(&scratch);
 }
 
 /* results may be NULL if no command asked the store. */
@@ -383,31 +343,6 @@ enum told resp_exec_tell(struct resp_ask *a, const struct reply *reply, const st
 
 /* ---- EXEC: asking ------------------------------------------------------------------------------------- */
 
-static void exec_put_op(struct resp_ask *a, const struct txn_op *op)
-{
-    a->ask.is_brief = a->ask.is_brief && op->kind != TXN_GET;
-    txn_put_op(&a->ask.body, op);
-}
-
-static void exec_put_ops(struct resp_ask *a, const struct request *q)
-{
-    if (multi_has_body(q)) {
-        struct txn_reader r;
-        txn_reader_init(&r, q->value);
-        for (uint32_t i = 0; i < r.counts.then_ops; i++) {
-            struct txn_op op = txn_next_op(&r);
-            op.kind = q->keys_only ? TXN_TTL : op.kind;
-            exec_put_op(a, &op);
-        }
-        return;
-    }
-    if (q->want_previous) {
-        exec_put_op(a, &(struct txn_op){.kind = TXN_GET, .key = q->key});
-    }
-    struct txn_op op = bundle_op(q);
-    exec_put_op(a, &op);
-}
-
 /* False: a command makes no sense any more, and that was told. */
 static bool exec_put_txn(struct resp_ask *a, const struct resp_out *out)
 {
@@ -427,8 +362,8 @@ static bool exec_put_txn(struct resp_ask *a, const struct resp_out *out)
         struct resp_ask one;
         bool asks = reader_u32(&queue) > 0;
         is_fine = multi_make(&one, a->ask.conn, reader_blob(&queue, MULTI_BYTES_MAX), out);
-        if (is_fine && asks) {
-            exec_put_ops(a, &one.ask.call.request);
+        if (is_fine && asks && part_put(body, &one.ask.call.request)) {
+            a->ask.is_brief = false;
         }
         buf_fini(&one.ask.body);
     }

@@ -6,8 +6,7 @@
 #include "front/resp_bundle.h"
 #include "front/resp_internal.h"
 
-#define ORDER_BITS_MIN     12u
-#define ORDER_BUNDLE_BYTES (TXN_BYTES_MAX / 4) /* of requests in one log entry */
+#define ORDER_BITS_MIN 12u
 
 bool order_init(struct resp_keys *keys)
 {
@@ -91,6 +90,7 @@ static void order_enter(struct resp_key *key)
     }
     key->is_free = last == NULL || (last->is_free && !last->ask->turn.writes && !a->turn.writes);
     a->turn.wanted += !key->is_free;
+    a->turn.most = key == a->keys ? BUNDLE_MAX : 0; /* else it is about a second tag */
     list_push(bucket, &key->link);
 }
 
@@ -143,23 +143,18 @@ static bool order_set_free(struct resp_key *key)
     return --key->ask->turn.wanted == 0;
 }
 
-/* A command with one key, which is free now, and those behind it that can go with it. */
-static void order_go_together(struct link *bucket, const struct resp_key *first)
+/* A command that is free now, and those behind it that can go with it. */
+static void order_go_together(struct link *bucket, const struct resp_key *key)
 {
-    struct resp_ask *asks[BUNDLE_MAX];
-    const struct resp_key *key = first;
-    uint32_t n = 0;
-    size_t bytes = 0;
-    do {
-        asks[n++] = key->ask;
-        key = order_find(bucket, key->link.next, first, true);
-        bytes += key == NULL ? 0 : key->ask->ask.copy.len;
-    } while (key != NULL && n < BUNDLE_MAX && bytes <= ORDER_BUNDLE_BYTES && bundle_takes(asks[n - 1]) &&
-             bundle_takes(key->ask));
-    for (uint32_t i = 1; i < n; i++) {
-        (void)order_set_free(&asks[i]->keys[0]);
+    struct bundle_row row;
+    for (bool goes_on = bundle_begin(&row, key->ask); goes_on;) {
+        key = order_find(bucket, key->link.next, key, true);
+        goes_on = key != NULL && bundle_add(&row, key->ask);
     }
-    bundle_send(asks, n);
+    for (uint32_t i = 1; i < row.taken; i++) {
+        (void)order_set_free(&row.asks[i]->keys[0]);
+    }
+    bundle_send(&row);
 }
 
 /* key has left: the next is free, or all that are only read up to one that is written. Reads that are asked
@@ -180,11 +175,7 @@ static void order_leave(const struct resp_key *key)
     for (; room > 0 && next != NULL && !next->is_free && next->ask->turn.writes == writes; room--) {
         struct resp_key *after = writes ? NULL : order_find(bucket, next->link.next, key, true);
         if (order_set_free(next)) {
-            if (next->ask->turn.keys == 1) {
-                order_go_together(bucket, next);
-            } else {
-                ask_go(&next->ask->ask);
-            }
+            order_go_together(bucket, next);
         }
         next = after;
     }

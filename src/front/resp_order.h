@@ -13,7 +13,7 @@
  * is older. How old it is nobody can say of keys on several shards, and commands about more than
  * ORDER_KEYS_MAX keys are not compared at all.
  *
- * Each waits for former ones alone, so nobody waits for ever. Plain writes to one key that wait already go on
+ * Each waits for former ones alone, so nobody waits for ever. Those about one key that wait already go on
  * as one (resp_bundle.h). Two commands without a common key take effect in any order, reads too.
  *
  * Rejected: one order for all keys. Each command would wait for the write before it to be on the disks. */
@@ -55,7 +55,7 @@ struct resp_turn {
     bool writes;
     bool is_wide; /* about more keys than have a place */
     bool is_in;
-    bool is_alone;   /* not to be put into a bundle */
+    uint32_t most;   /* commands of a bundle that it may be in */
     uint32_t keys;   /* that stand behind the ask */
     uint32_t wanted; /* of them not free yet */
     uint64_t index;  /* of the log: a read that is over saw their shard as of then; 0: not known */

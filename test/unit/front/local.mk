@@ -33,6 +33,7 @@ test_front_SOURCES = \
 	test/unit/front/test_ops.c \
 	test/unit/front/test_request_log.c \
 	test/unit/front/test_resp.c \
+	test/unit/front/test_resp_bundle.c \
 	test/unit/front/test_resp_large.c \
 	test/unit/front/test_resp_multi.c \
 	test/unit/front/test_resp_order.c \

@@ -20,6 +20,7 @@ int main(void)
     srunner_add_suite(runner, moments_suite());
     srunner_add_suite(runner, cursors_suite());
     srunner_add_suite(runner, resp_suite());
+    srunner_add_suite(runner, resp_bundle_suite());
     srunner_add_suite(runner, resp_large_suite());
     srunner_add_suite(runner, resp_multi_suite());
     srunner_add_suite(runner, resp_order_suite());

@@ -21,6 +21,7 @@ Suite *once_suite(void);
 Suite *request_log_suite(void);
 Suite *ops_suite(void);
 Suite *resp_suite(void);
+Suite *resp_bundle_suite(void);
 Suite *resp_large_suite(void);
 Suite *resp_multi_suite(void);
 Suite *resp_order_suite(void);

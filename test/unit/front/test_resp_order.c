@@ -125,12 +125,12 @@ START_TEST(writes_of_keys_with_one_tag_keep_their_order)
     char lines[128];
     hall_open(&hall, w, 1);
     guest_call(&guest, &hall);
-    snprintf(lines, sizeof lines, "SET {t}data 1\nGETSET {t}data 2\n%s\n", flags[_i]);
+    snprintf(lines, sizeof lines, "SET {t}data 1\nAPPEND {t}data 2\n%s\n", flags[_i]);
     guest_send_text(&guest, lines);
     guest_hear(&guest);
     ask(w, 2, &(struct request){.op = OP_GET, .key = slice_str("{t}data")}, &data);
     ask(w, 2, &(struct request){.op = OP_GET, .key = slice_str("{t}flag")}, &flag);
-    ck_assert_str_eq(data.value, "2");
+    ck_assert_str_eq(data.value, "12");
     ck_assert_uint_gt(flag.reply.id, data.reply.id);
     guest_fini(&guest);
     hall_close(&hall);
@@ -146,7 +146,8 @@ static const struct {
     {"MGET 1 2 3 4", "GET 1", true},  /* the former takes longer */
     {"INCR text", "INCR text", true}, /* none can be done */
     {"SETNX text a", "SETNX text b", true}, {"PERSIST ", "PERSIST ", false},
-    {"INCR {t}", "DEL {t}", false}, /* plain writes of one tag go as bundles */
+    {"INCR {t}", "PERSIST {t}", false}, /* those of one tag go as bundles */
+    {"INCR {t}", "GET {t}", false},         {"MSET {t}a 1 {t}b ", "DEL {t}a {t}", false},
     {"GET {t}", "EXISTS {t}", false},
 };
 
