@@ -8,7 +8,7 @@
 
 /* ---- parts -------------------------------------------------------------------------------------------- */
 
-static bool part_has_body(const struct request *q)
+bool part_has_body(const struct request *q)
 {
     return q->op == OP_MGET || q->op == OP_MPUT || q->op == OP_TXN;
 }

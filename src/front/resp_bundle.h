@@ -38,6 +38,9 @@ void bundle_send(const struct bundle_row *row);
 
 /* ---- a command's request as a part of a transaction; EXEC has such, too ------------------------------- */
 
+/* Its value is a body of operations; else it is one or two by itself. */
+bool part_has_body(const struct request *q);
+
 /* q is a get, put, delete, incr or touch with no other condition than whether the key is there; or it has a
  * body without comparisons. How many operations it comes to, and those. True: a result may have a value. */
 uint32_t part_ops(const struct request *q);

@@ -172,12 +172,12 @@ void multi_look(struct resp_multi *multi, const struct request *q, const struct 
     }
     if (q->key.len > 0 && reply->id != 0) {
         multi_look_at(multi, q->key, reply->id);
-    } else if (q->op == OP_MGET && txn_results_init(&results, reply->value) == DKV_OK) {
-        struct txn_reader r;
+    } else if (part_has_body(q) && txn_results_init(&results, reply->value) == DKV_OK) {
+        struct txn_reader r; /* no comparisons: an EXEC that has some is over before the next WATCH */
         txn_reader_init(&r, q->value);
         while (txn_next_result(&results, &result) == DKV_OK) {
             struct slice key = txn_next_op(&r).key;
-            if (result.err == DKV_OK) {
+            if (result.id != 0) {
                 multi_look_at(multi, key, result.id);
             }
         }

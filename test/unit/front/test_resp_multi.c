@@ -352,9 +352,19 @@ END_TEST
 /* The value that he would go by is gone, and no comparison could tell. */
 START_TEST(a_missing_key_that_was_seen_in_between_has_changed)
 {
-    static const char *const reads[] = {"GET {t}k\n",       "MGET {t}more {t}k\n", "EXISTS {t}k\n",
-                                        "STRLEN {t}k\n",    "GETDEL {t}k\n",       "GETEX {t}k PERSIST\n",
-                                        "SET {t}k 2 GET\n", "SETNX {t}k 2\n",      "INCR {t}k\n"};
+    static const char *const reads[] = {"GET {t}k\n",
+                                        "MGET {t}more {t}k\n",
+                                        "EXISTS {t}k\n",
+                                        "STRLEN {t}k\n",
+                                        "GETDEL {t}k\n",
+                                        "GETEX {t}k PERSIST\n",
+                                        "SET {t}k 2 GET\n",
+                                        "SETNX {t}k 2\n",
+                                        "INCR {t}k\n",
+                                        "PERSIST {t}k\n",
+                                        "MSET {t}more 1 {t}k 2\n",
+                                        "DEL {t}more {t}k\n",
+                                        "DEL {t}a\nDEL {t}a\nGET {t}k\nDEL {t}a\n"};
     for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++) {
         ASK("SET {t}same 1\nWATCH {t}k {t}same");
         ask_lines(&other, "SET {t}k 1\n");
