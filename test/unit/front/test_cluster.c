@@ -293,6 +293,23 @@ START_TEST(a_node_whose_disk_was_lost_comes_back_with_all_data)
 }
 END_TEST
 
+START_TEST(a_replacement_answered_at_its_deadline_names_the_epoch_of_the_new_map)
+{
+    struct world *w = running(3, 1);
+    struct request r = replace("n3");
+    struct asked a;
+    world_kill(w, 3, true);
+    pass_ms(w, 2000);
+    uint32_t leader = world_leader(w, META_GROUP);
+    w->hosts[leader].jobs_ms = w->now_ms + 2 * (uint64_t)r.timeout_ms; /* a job writes the map down */
+    ask(w, leader, &r, &a);
+    ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+    ck_assert_uint_eq(node_map(w->hosts[leader].node)->epoch, 1);
+    ck_assert_uint_eq(a.reply.epoch, 2);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_replica_that_is_being_filled_is_not_read_until_it_votes)
 {
     struct world *w = running(3, 1);
@@ -729,6 +746,7 @@ Suite *cluster_suite(void)
     tcase_add_test(t, one_that_is_far_behind_is_no_heir_for_having_answered);
     tcase_add_test(t, the_last_node_waits_for_no_heir);
     tcase_add_test(t, a_node_whose_disk_was_lost_comes_back_with_all_data);
+    tcase_add_test(t, a_replacement_answered_at_its_deadline_names_the_epoch_of_the_new_map);
     tcase_add_test(t, a_node_can_be_given_up_again_and_again);
     tcase_add_test(t, the_directory_a_node_had_before_it_was_given_up_is_refused);
     tcase_add_test(t, a_node_is_not_given_up_while_it_is_up_or_others_are_missing);
