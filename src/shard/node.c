@@ -18,10 +18,9 @@ struct seat *node_seat(const struct node *n, uint32_t shard)
 }
 
 /* Its replica gets a turn. */
-static void node_wake(struct node *n, uint32_t shard)
+static void node_wake(struct node *n, struct seat *seat)
 {
-    struct seat *seat = node_seat(n, shard);
-    if (seat != NULL && seat->replica != NULL && list_empty(&seat->awake)) {
+    if (seat->replica != NULL && list_empty(&seat->awake)) {
         list_push(&n->awake, &seat->awake);
     }
 }
@@ -47,17 +46,9 @@ bool node_hosts(const struct node *n, uint32_t node, uint32_t group, uint64_t re
     return r != NULL && r->node == node;
 }
 
-/* The flag is cleared only by the message behind the one that brought the vote. */
-static bool node_moves_in(const struct seat *seat)
-{
-    return seat->moves_in && (seat->replica == NULL || !replica_votes(seat->replica));
-}
-
 void node_count_move(struct node *n, uint32_t shard, size_t bytes)
 {
-    struct seat *seat = node_seat(n, shard);
-    seat->moves_in = node_moves_in(seat);
-    n->moved_bytes += seat->moves_in ? bytes : 0;
+    n->moved_bytes += node_seat(n, shard)->moves_in ? bytes : 0;
 }
 
 /* ---- frames ------------------------------------------------------------------------------------------- */
@@ -214,7 +205,11 @@ void node_on_died(void *ctx, uint32_t node)
 
 void node_on_event(void *ctx, struct replica *r)
 {
-    node_wake(ctx, replica_shard(r));
+    struct seat *seat = node_seat(ctx, replica_shard(r));
+    if (seat->moves_in && replica_votes(r)) { /* by an entry, a snapshot, or the log that a start found */
+        seat->moves_in = false;
+    }
+    node_wake(ctx, seat);
 }
 
 void node_on_role(void *ctx, struct replica *r)
@@ -268,7 +263,7 @@ static void node_wake_due(struct node *n, uint64_t now_ms)
 {
     for (uint32_t i = 0; now_ms >= n->deadline_ms && i < n->seat_count; i++) {
         if (now_ms >= n->due_ms[i]) {
-            node_wake(n, n->seats[i].shard);
+            node_wake(n, &n->seats[i]);
         }
     }
 }
@@ -499,7 +494,7 @@ bool node_is_voting(const struct node *n)
 bool node_is_filling(const struct node *n, uint32_t *shard)
 {
     for (uint32_t i = 0; n->join.life > 1 && i < n->seat_count; i++) {
-        if (node_moves_in(&n->seats[i])) {
+        if (n->seats[i].moves_in) {
             *shard = n->seats[i].shard;
             return true;
         }
@@ -555,7 +550,7 @@ bool node_is_in_doubt(struct node *n, uint32_t shard)
 struct replica *node_reader(struct node *n, uint32_t shard)
 {
     struct replica *r = node_replica(n, shard);
-    return r == NULL || node_moves_in(node_seat(n, shard)) || replica_in_doubt(r) ? NULL : r;
+    return r == NULL || node_seat(n, shard)->moves_in || replica_in_doubt(r) ? NULL : r;
 }
 
 uint32_t node_leader(const struct node *n, uint32_t shard)

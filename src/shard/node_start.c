@@ -172,7 +172,6 @@ void node_start_replicas(struct node *n)
             return;
         }
         saved_fini(&n->saved[n->seats[i].shard]); /* so that one log at a time is in memory twice */
-        node_count_move(n, n->seats[i].shard, 0); /* it may have been filled before this start */
         drift_started(n->drifts, n->seats[i].replica);
     }
     node_free_saved(n);
