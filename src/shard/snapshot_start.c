@@ -4,7 +4,6 @@
 #include "shard/snapshots_internal.h"
 
 #include "base/log.h"
-#include "base/mem.h"
 
 static dkv_err snapshots_load_one(struct snapshots *s, uint32_t group, struct saved *saved)
 {
@@ -65,18 +64,16 @@ static bool snapshots_is_ahead(const struct snapshots *s, const struct snapfile_
 }
 
 /* Else snapshots_tidy() would remove what may be the only copy. */
-static dkv_err snapshots_check_unmarked(const struct snapshots *s, struct buf *why)
+static dkv_err snapshots_check_unmarked(struct snapshots *s, struct buf *why)
 {
-    struct snapfile_id *files = NULL;
-    size_t n = 0;
-    dkv_err err = snapfile_list(s->disk, &files, &n);
+    dkv_err err = snapfile_list(s->disk, &s->found, &s->found_n);
     if (err != DKV_OK) {
         buf_printf(why, "snapshots cannot be listed: %s", err_text(err));
     }
-    for (size_t i = 0; i < n && err == DKV_OK; i++) {
-        if (snapshots_is_ahead(s, &files[i])) {
+    for (size_t i = 0; i < s->found_n && err == DKV_OK; i++) {
+        if (snapshots_is_ahead(s, &s->found[i])) {
             char name[SNAPFILE_NAME_BYTES];
-            snapfile_name(&files[i], name);
+            snapfile_name(&s->found[i], name);
             buf_printf(why,
                        "snapshots/%s has what the journal lacks: the journal is an older copy, or is "
                        "missing; put back the one that belongs to it. If that is lost, move the directory "
@@ -85,7 +82,6 @@ static dkv_err snapshots_check_unmarked(const struct snapshots *s, struct buf *w
             err = DKV_CORRUPT;
         }
     }
-    mem_free(files);
     return err;
 }
 
@@ -110,19 +106,12 @@ dkv_err snapshots_load(struct snapshots *s, struct buf *why)
 
 void snapshots_tidy(struct snapshots *s)
 {
-    struct snapfile_id *files = NULL;
-    size_t n = 0;
-    dkv_err err = snapfile_list(s->disk, &files, &n);
-    if (err != DKV_OK) {
-        log_warn("event=snapshots_unlisted err=\"%s\"", err_text(err));
-        return;
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (snapshots_marked(s, &files[i]) == NULL) {
-            err = snapfile_remove(s->disk, &files[i]);
-            log_info("event=snapshot_removed shard=%u index=%llu err=\"%s\"", files[i].group,
-                     (unsigned long long)files[i].index, err_text(err));
+    for (size_t i = 0; i < s->found_n; i++) {
+        const struct snapfile_id *id = &s->found[i];
+        if (snapshots_marked(s, id) == NULL) {
+            dkv_err err = snapfile_remove(s->disk, id);
+            log_info("event=snapshot_removed shard=%u index=%llu err=\"%s\"", id->group,
+                     (unsigned long long)id->index, err_text(err));
         }
     }
-    mem_free(files);
 }

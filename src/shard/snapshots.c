@@ -746,6 +746,7 @@ void snapshots_free(struct snapshots *s)
         mem_free(s->marked);
         mem_free(s->asked);
         mem_free(s->suspicions);
+        mem_free(s->found);
         mem_free(s);
     }
 }

@@ -204,6 +204,8 @@ struct snapshots {
     struct suspicion *suspicions;   /* by group */
     uint32_t *asked;                /* by group: the pace of the one that was asked for; 0: none was */
     uint32_t asked_n;
+    struct snapfile_id *found; /* the files that were there at the start */
+    size_t found_n;
     struct take *takes; /* newest first */
     struct fetch fetch;
     struct scrub scrub;
