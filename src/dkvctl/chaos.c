@@ -291,7 +291,7 @@ static bool chaos_look_at_log(const struct shard_view *v, uint64_t index, char w
     }
     for (size_t i = 0; i < v->member_count; i++) {
         const struct shard_member *m = &v->members[i];
-        if (!slice_eq(m->role, slice_str("voter")) || m->match < index) {
+        if (!shard_member_has_log(m, index)) {
             snprintf(why, CHAOS_WHY_MAX,
                      "shard %" PRIu64 " at %.*s, a %.*s, has %" PRIu64 " of %" PRIu64 " entries", v->id,
                      (int)m->node.len, m->node.len > 0 ? (const char *)m->node.data : "", (int)m->role.len,

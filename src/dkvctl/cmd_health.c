@@ -131,7 +131,7 @@ static bool health_ask_shard(struct health *h, const struct shard_view *v)
     }
     size_t voters = 0;
     for (size_t i = 0; i < v->member_count; i++) {
-        voters += v->members[i].node.len > 0 && slice_eq(v->members[i].role, slice_str("voter"));
+        voters += v->members[i].node.len > 0 && v->members[i].votes;
     }
     if (reason.len == 0 && voters < v->replica_count) {
         buf_printf(&reason, "only %zu of shard %" PRIu64 "'s %zu replicas vote", voters, v->id,

@@ -53,7 +53,7 @@ int cmd_member_list(struct ctl *ctl, int argc, char **argv)
 
 /* ---- replace ------------------------------------------------------------------------------------------ */
 
-/* How far a replaced node is. Under load a slow one never has all that is committed: hence the goals. */
+/* How far a replaced node is. */
 struct comeback {
     struct slice node;
     uint64_t epoch;             /* of the map with its new replicas */
@@ -71,9 +71,9 @@ static void comeback_add(struct comeback *c, const struct shard_view *v)
     }
     for (size_t i = 0; i < v->member_count && v->leads && v->id < SHARDS_MAX; i++) {
         const struct shard_member *m = &v->members[i];
-        if (slice_eq(m->node, c->node) && slice_eq(m->role, slice_str("voter"))) {
+        if (slice_eq(m->node, c->node) && m->votes) {
             c->goals[v->id] = c->goals[v->id] == 0 ? v->commit : c->goals[v->id];
-            done = m->match >= c->goals[v->id];
+            done = shard_member_has_log(m, c->goals[v->id]);
         }
     }
     c->groups += belongs;

@@ -159,9 +159,8 @@ static bool leaders_leaves_quorum(struct node *n, const struct status_view *s, u
     }
     for (size_t i = 0; i < v.member_count; i++) {
         const struct map_node *there = map_node_named(node_map(n), v.members[i].node);
-        bool votes = slice_eq(v.members[i].role, slice_str("voter"));
-        voters += votes;
-        up += votes && there != NULL && there->id != node &&
+        voters += v.members[i].votes;
+        up += v.members[i].votes && there != NULL && there->id != node &&
               (there->id == node_self(n) || peers_up(node_peers(n), there->id));
     }
     return up > voters / 2;

@@ -46,6 +46,7 @@ static void shard_view_members(const struct pack_value *list, struct shard_view 
         if (!pack_get_bytes(pack_at(item, 2), &m->role) || !pack_get_u64(pack_at(item, 3), &m->match)) {
             return;
         }
+        m->votes = slice_eq(m->role, slice_str("voter"));
         out->member_count++;
     }
 }
@@ -126,6 +127,11 @@ void status_view_fini(struct status_view *s)
 static struct json *shard_name_json(struct slice name)
 {
     return name.len > 0 ? json_new_bytes(name) : json_new_null();
+}
+
+bool shard_member_has_log(const struct shard_member *m, uint64_t index)
+{
+    return m->votes && m->match >= index;
 }
 
 struct json *shard_figure_json(const struct shard_view *v, uint64_t figure)

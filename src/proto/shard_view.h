@@ -13,6 +13,7 @@ struct reply;
 struct shard_member {
     struct slice node; /* empty: of no node any more */
     struct slice role; /* "voter", "standby" or "spare" */
+    bool votes;        /* its role is "voter" */
     uint64_t match;    /* it is known to have the log up to here; says nothing unless the leader answered */
 };
 
@@ -72,6 +73,10 @@ bool status_view_meta(const struct status_view *s, struct shard_view *out);
 /* False: the answer does not have that shard. */
 bool status_view_find(const struct status_view *s, uint64_t shard, struct shard_view *out);
 void status_view_fini(struct status_view *s);
+
+/* Is it a voter that has the log up to index? To see whether it keeps up, ask for a commit index of an
+ * earlier answer: under load a slow one never has all that is committed now. */
+bool shard_member_has_log(const struct shard_member *m, uint64_t index);
 
 /* One of that shard's figures; null if they are not known. */
 struct json *shard_figure_json(const struct shard_view *v, uint64_t figure);
