@@ -249,15 +249,22 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
     }
 }
 
-void trace_begin(struct tracer *t, enum trace_kind kind, uint64_t now)
+/* An operation of that kind, of which nothing is chosen yet. */
+static void trace_reset(struct tracer *t, enum trace_kind kind, uint64_t now)
 {
     const struct trace_shape *shape = &trace_shapes[kind];
-    struct request *q = &t->call.request;
-    *q = (struct request){
+    t->call.request = (struct request){
         .op = shape->op, .consistency = shape->consistency, .timeout_ms = (uint32_t)t->trace->timeout_ms};
     t->kind = kind;
     t->called = now;
     buf_reset(&t->body);
+}
+
+void trace_begin(struct tracer *t, enum trace_kind kind, uint64_t now)
+{
+    const struct trace_shape *shape = &trace_shapes[kind];
+    struct request *q = &t->call.request;
+    trace_reset(t, kind, now);
     if (shape->value || kind == TRACE_CAS) {
         trace_value(t);
     }
@@ -304,8 +311,8 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now)
     } else {
         buf_printf(&t->key, "{%s}/under", tr->prefix);
     }
-    trace_begin(t, TRACE_BACK, now);
-    t->kind = i / tr->keys == 2 ? TRACE_TTL_GET : TRACE_BACK;
+    trace_reset(t, i / tr->keys == 2 ? TRACE_TTL_GET : TRACE_BACK, now);
+    t->call.request.key = buf_slice(&t->key);
     return true;
 }
 
