@@ -6,7 +6,10 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sched.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
@@ -33,18 +36,48 @@ static uint64_t machine_number(const char *path)
     return text_parse_u64(slice_of(text, digits), &number) == DKV_OK ? number : UINT64_MAX;
 }
 
-uint64_t machine_memory(void)
+/* The least of what that file says in a group and in those above it; group is cut short on the way. */
+static uint64_t machine_least(const char *root, const char *mount, char *group, const char *file)
 {
-    /* A container's own group is mounted here: version 2, then version 1 of control groups. */
-    static const char *const limits[] = {"/sys/fs/cgroup/memory.max",
-                                         "/sys/fs/cgroup/memory/memory.limit_in_bytes"};
+    uint64_t least = UINT64_MAX;
+    for (char *end = strchr(group, '\n'); end != NULL; end = strrchr(group, '/')) {
+        char path[2 * PATH_MAX];
+        *end = '\0';
+        snprintf(path, sizeof path, "%s%s%s/%s", root, mount, group, file);
+        uint64_t limit = machine_number(path);
+        least = limit < least ? limit : least;
+    }
+    return least;
+}
+
+/* A line of /proc/self/cgroup, see cgroups(7). A container may see its own group as the topmost. */
+static uint64_t machine_group_memory(const char *root, char *line)
+{
+    char *v1 = strstr(line, ":memory:");
+    if (strncmp(line, "0::", 3) == 0) {
+        return machine_least(root, "/sys/fs/cgroup", line + 3, "memory.max");
+    }
+    return v1 == NULL ? UINT64_MAX
+                      : machine_least(root, "/sys/fs/cgroup/memory", v1 + strlen(":memory:"),
+                                      "memory.limit_in_bytes");
+}
+
+uint64_t machine_memory(const char *root)
+{
     long pages = sysconf(_SC_PHYS_PAGES);
     long page = sysconf(_SC_PAGESIZE);
     uint64_t bytes = pages > 0 && page > 0 ? (uint64_t)pages * (uint64_t)page : UINT64_MAX;
-    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
-        uint64_t limit = machine_number(limits[i]);
+    char line[PATH_MAX];
+    snprintf(line, sizeof line, "%s/proc/self/cgroup", root);
+    FILE *groups = fopen(line, "re");
+    if (groups == NULL) {
+        return bytes;
+    }
+    while (fgets(line, sizeof line, groups) != NULL) {
+        uint64_t limit = machine_group_memory(root, line);
         bytes = limit < bytes ? limit : bytes;
     }
+    (void)fclose(groups);
     return bytes;
 }
 

@@ -5,8 +5,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Bytes of memory: of the machine, or what a container may use of it if that is less. UINT64_MAX: unknown. */
-uint64_t machine_memory(void);
+/* Bytes of memory: of the machine, or what the control group of a container or service may use of it if that
+ * is less. UINT64_MAX: unknown. root: where /proc and /sys are; "", but for tests. */
+uint64_t machine_memory(const char *root);
 
 /* Raise the process's own limit of open files, as far as the hard limit lets it, so that wanted may be open.
  * Returns how many may be open: possibly fewer, possibly more. */

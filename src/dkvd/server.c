@@ -214,7 +214,7 @@ static uint32_t server_fit_conns(const struct options *o)
 
 static uint64_t server_fit_memory(const struct options *o)
 {
-    uint64_t machine = machine_memory();
+    uint64_t machine = machine_memory("");
     if (o->settings.max_memory == 0) {
         return machine == UINT64_MAX ? UINT64_MAX : machine / 100 * MEMORY_PERCENT;
     }

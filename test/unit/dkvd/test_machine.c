@@ -2,14 +2,69 @@
 #include "dkvd/machine.h"
 #include "suites.h"
 
+#include <ftw.h>
 #include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <time.h>
 
 START_TEST(memory_is_known_and_plausible)
 {
-    ck_assert_uint_gt(machine_memory(), 16u << 20);
-    ck_assert_uint_lt(machine_memory(), 1ull << 50);
+    ck_assert_uint_gt(machine_memory(""), 16u << 20);
+    ck_assert_uint_lt(machine_memory(""), 1ull << 50);
+}
+END_TEST
+
+/* With the directories that lead to it. */
+static void put_file(const char *root, const char *name, const char *text)
+{
+    char path[256];
+    snprintf(path, sizeof path, "%s/%s", root, name);
+    for (char *end = strchr(path + 1, '/'); end != NULL; end = strchr(end + 1, '/')) {
+        *end = '\0';
+        (void)mkdir(path, 0700);
+        *end = '/';
+    }
+    FILE *f = fopen(path, "w");
+    ck_assert_ptr_nonnull(f);
+    ck_assert_int_ge(fputs(text, f), 0);
+    ck_assert_int_eq(fclose(f), 0);
+}
+
+static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *where)
+{
+    (void)st, (void)kind, (void)where;
+    return remove(path);
+}
+
+static const struct {
+    const char *groups;
+    const char *file; /* says 1000 */
+    bool counts;
+} limits[] = {
+    {"0::/a.slice/b.service\n", "sys/fs/cgroup/a.slice/b.service/memory.max", true},
+    {"0::/a.slice/b.service\n", "sys/fs/cgroup/a.slice/memory.max", true},
+    {"0::/a.slice/b.service\n", "sys/fs/cgroup/a.slice/c.service/memory.max", false},
+    {"0::/\n", "sys/fs/cgroup/memory.max", true},
+    {"5:cpu:/c\n4:memory:/a/b\n0::/\n", "sys/fs/cgroup/memory/a/b/memory.limit_in_bytes", true},
+    {"5:cpu:/c\n4:memory:/a/b\n0::/\n", "sys/fs/cgroup/memory/c/memory.limit_in_bytes", false},
+    {"4:memory:/docker/0123\n", "sys/fs/cgroup/memory/memory.limit_in_bytes", true},
+};
+
+START_TEST(the_limit_of_its_control_group_counts_and_those_above_it)
+{
+    char root[] = "/tmp/dkv-machine.XXXXXX";
+    ck_assert_ptr_nonnull(mkdtemp(root));
+    const uint64_t all = machine_memory(root);
+    put_file(root, "proc/self/cgroup", limits[_i].groups);
+    put_file(root, "sys/fs/cgroup/a.slice/b.service/memory.max", "max\n");
+    put_file(root, limits[_i].file, "1000\n");
+    const uint64_t bytes = machine_memory(root);
+    ck_assert_int_eq(nftw(root, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+    ck_assert_uint_eq(bytes, limits[_i].counts ? 1000 : all);
 }
 END_TEST
 
@@ -93,6 +148,8 @@ Suite *machine_suite(void)
     Suite *suite = suite_create("machine");
     TCase *cases = tcase_create("machine");
     tcase_add_test(cases, memory_is_known_and_plausible);
+    tcase_add_loop_test(cases, the_limit_of_its_control_group_counts_and_those_above_it, 0,
+                        sizeof limits / sizeof limits[0]);
     tcase_add_test(cases, the_soft_limit_of_files_rises_as_far_as_the_hard_one);
     tcase_add_test(cases, who_is_busy_works_in_batches_until_there_is_little_to_do);
     tcase_add_test(cases, a_chosen_policy_is_left_alone);
