@@ -13,3 +13,11 @@ dkvd_SOURCES = \
 dkvd_LDFLAGS = $(HARDEN_LDFLAGS)
 dkvd_LDADD = libfront.a libpages.a libshard.a librepl.a libwal.a libpeer.a libnet.a libstore.a libtopo.a libproto.a libbase.a \
 	$(UV_LIBS) $(RAFT_LIBS) $(MSGPACK_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) $(MICROHTTPD_LIBS)
+
+# systemd looks below lib, whatever libdir is called, and knows no variables in a path.
+systemdunitdir = $(prefix)/lib/systemd/system
+systemdunit_DATA = doc/dkvd.service
+EXTRA_DIST += doc/dkvd.service.in
+CLEANFILES += doc/dkvd.service
+doc/dkvd.service: doc/dkvd.service.in Makefile
+	$(AM_V_GEN)sed 's|[@]bindir[@]|$(bindir)|' $(srcdir)/doc/dkvd.service.in >$@
