@@ -76,8 +76,8 @@ static uint64_t load_now(void)
 
 /* Which row an operation counts in. */
 static const char *const load_names[] = {
-    "put", "get",  "get session", "get stale", "delete", "cas",     "incr",    "scan", "mget",
-    "txn", "lock", "put fenced",  "unlock",    "watch",  "put ttl", "get ttl", "pulse"};
+    "put", "get",  "get session", "get stale", "delete", "cas",     "incr",    "scan",  "mget",
+    "txn", "lock", "put fenced",  "unlock",    "watch",  "put ttl", "get ttl", "touch", "pulse"};
 #define LOAD_ROWS (sizeof load_names / sizeof load_names[0])
 
 static const uint8_t load_row_of[] = {
@@ -85,8 +85,8 @@ static const uint8_t load_row_of[] = {
     [TRACE_DELETE] = 4,     [TRACE_CAS] = 5,      [TRACE_INCR] = 6,          [TRACE_SCAN] = 7,
     [TRACE_BANK] = 7,       [TRACE_MGET] = 8,     [TRACE_TRANSFER_READ] = 8, [TRACE_TRANSFER] = 9,
     [TRACE_LOCK] = 10,      [TRACE_FENCED] = 11,  [TRACE_UNLOCK] = 12,       [TRACE_WATCH] = 13,
-    [TRACE_WATCH_END] = 13, [TRACE_TTL_PUT] = 14, [TRACE_TTL_GET] = 15,      [TRACE_PULSE] = 16,
-    [TRACE_BACK] = 1,
+    [TRACE_WATCH_END] = 13, [TRACE_TTL_PUT] = 14, [TRACE_TTL_GET] = 15,      [TRACE_TOUCH] = 16,
+    [TRACE_PULSE] = 17,     [TRACE_BACK] = 1,
 };
 
 static void load_count(struct load *l, const struct tracer *t, uint64_t now)
@@ -167,7 +167,7 @@ static void load_read_on(struct load_client *c, uint64_t now)
         uv_timer_start(&c->pause, load_on_pause, LOAD_PULSE_MS, 0);
         return;
     }
-    bool lives = c->tracer.kind == TRACE_TTL_GET && err == DKV_OK;
+    bool lives = c->tracer.kind == TRACE_TTL_GET && trace_is_to_expire(&c->tracer);
     if (lives && c->tracer.called < c->back_until && !c->load->overdue) {
         uv_timer_start(&c->pause, load_on_pause, LOAD_AGAIN_MS, 0);
         return;

@@ -124,7 +124,7 @@ static void trace_end_single(struct tracer *t, const char *op, struct json *valu
     const char *outcome = trace_outcome(t);
     struct json *line = trace_line(t, op, buf_slice(&t->key));
     json_set(line, "value", value);
-    if (t->kind == TRACE_TTL_PUT) {
+    if (t->call.request.ttl_ms != TTL_NONE) {
         json_set(line, "ttl", json_new_number(1000 * t->call.request.ttl_ms));
     }
     trace_set_times(line, t, now, outcome);
@@ -141,7 +141,8 @@ static void trace_end_get(struct tracer *t, uint64_t now)
         buf_reset(&t->expected); /* for the next cas */
         buf_put(&t->expected, ok ? t->call.reply.value : slice_of(NULL, 0));
     }
-    trace_end_single(t, "get", ok ? json_new_bytes(t->call.reply.value) : json_new_null(), now);
+    trace_end_single(t, t->kind == TRACE_TOUCH ? "touch" : "get",
+                     ok ? json_new_bytes(t->call.reply.value) : json_new_null(), now);
 }
 
 static struct json *trace_bytes_or_null(const struct buf *b)
@@ -474,6 +475,7 @@ void trace_end(struct tracer *t, uint64_t now)
     case TRACE_GET:
     case TRACE_SESSION:
     case TRACE_STALE:
+    case TRACE_TOUCH:
         trace_end_get(t, now);
         break;
     case TRACE_DELETE:

@@ -51,7 +51,8 @@ enum trace_kind {
     TRACE_SCAN, /* one page */
     TRACE_MGET,
     TRACE_TTL_GET,       /* of a key of those that expire, then */
-    TRACE_TTL_PUT,       /* a new value and time to live for it */
+    TRACE_TTL_PUT,       /* a new value and time to live for it, or */
+    TRACE_TOUCH,         /* a new time to live alone, or none */
     TRACE_TRANSFER_READ, /* two accounts, then */
     TRACE_TRANSFER,      /* money from one to the other, if they are as they were read */
     TRACE_BANK,          /* all accounts */
@@ -111,6 +112,9 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now);
 
 /* Its answer is in t->call.reply: write its lines. */
 void trace_end(struct tracer *t, uint64_t now);
+
+/* After a TRACE_TTL_GET: did it find a key that has yet to expire? */
+bool trace_is_to_expire(const struct tracer *t);
 
 /* The line of a watch that ends: from where it began, or last lost events, up to its cursor. */
 void trace_watch_end(struct tracer *t);

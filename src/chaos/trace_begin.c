@@ -139,6 +139,17 @@ static void trace_make_scan(struct tracer *t)
     q->limit = (uint32_t)rng_below(&tr->rng, tr->keys < SCAN_KEYS_MAX ? tr->keys : SCAN_KEYS_MAX);
 }
 
+/* Only keys with an odd number are ever relieved of their time to live: any other that stays has lost it. */
+static bool trace_may_stay(const struct tracer *t)
+{
+    return (t->key.data[t->key.len - 1] - '0') % 2 == 1;
+}
+
+static uint64_t trace_ttl(struct tracer *t)
+{
+    return t->trace->ttl_ms >> rng_below(&t->trace->rng, 8);
+}
+
 static void trace_make_fenced(struct tracer *t)
 {
     struct request *q = &t->call.request;
@@ -167,6 +178,7 @@ static const struct trace_shape {
     [TRACE_MGET] = {OP_MGET, READ_LINEARIZABLE, false, false, true, false},
     [TRACE_TTL_GET] = {OP_GET, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_TTL_PUT] = {OP_PUT, READ_LINEARIZABLE, true, true, false, true},
+    [TRACE_TOUCH] = {OP_TOUCH, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_TRANSFER_READ] = {OP_MGET, READ_LINEARIZABLE, false, false, true, false},
     [TRACE_TRANSFER] = {OP_TXN, READ_LINEARIZABLE, false, false, true, false},
     [TRACE_BANK] = {OP_SCAN, READ_LINEARIZABLE, true, false, false, false},
@@ -213,7 +225,11 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
         trace_weaken(t);
         break;
     case TRACE_TTL_PUT:
-        q->ttl_ms = tr->ttl_ms >> rng_below(&tr->rng, 8);
+        q->ttl_ms = trace_ttl(t);
+        break;
+    case TRACE_TOUCH:
+        q->ttl_ms = trace_may_stay(t) && rng_below(&tr->rng, 2) == 0 ? TTL_NONE : trace_ttl(t);
+        q->want_previous = true;
         break;
     case TRACE_TRANSFER_READ:
         trace_make_transfer_read(t);
@@ -314,6 +330,11 @@ bool trace_back(struct tracer *t, uint64_t i, uint64_t now)
     trace_reset(t, i / tr->keys == 2 ? TRACE_TTL_GET : TRACE_BACK, now);
     t->call.request.key = buf_slice(&t->key);
     return true;
+}
+
+bool trace_is_to_expire(const struct tracer *t)
+{
+    return t->call.reply.err == DKV_OK && (t->call.reply.ttl_ms != 0 || !trace_may_stay(t));
 }
 
 void trace_open_bank(const struct trace *tr, struct buf *body)

@@ -20,6 +20,9 @@ static enum trace_kind trace_next_keys(struct tracer *t)
     if (t->kind == TRACE_GET && t->called != 0 && rng_below(rng, 2) == 0) {
         return TRACE_CAS; /* of what was read just now */
     }
+    if (t->kind == TRACE_TTL_GET && rng_below(rng, 8) == 0) {
+        return TRACE_TOUCH;
+    }
     if (t->kind == TRACE_TTL_GET && (t->call.reply.err == DKV_NOT_FOUND || rng_below(rng, 16) == 0)) {
         return TRACE_TTL_PUT; /* seldom over one that lives, or none would get old */
     }

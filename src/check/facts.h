@@ -15,12 +15,13 @@
 #define FACTS_NONE UINT32_MAX
 
 enum fact_kind {
-    FACT_WRITE,  /* a change that was answered: its value, MODEL_MISSING after a delete */
-    FACT_LOST,   /* a change of unknown outcome that may have removed the key */
-    FACT_READ,   /* one key, read alone; id 0: it was missing */
-    FACT_ITEM,   /* one key of a page; group: which page */
-    FACT_EVENT,  /* one event of a watch; MODEL_MISSING: the key went */
-    FACT_LOCK,   /* a lock was taken; id: its token, lease: for how long */
+    FACT_WRITE, /* a change that was answered: its value, MODEL_MISSING after a delete */
+    FACT_LOST,  /* a change of unknown outcome that may have removed the key */
+    FACT_TOUCH, /* the change with that id got another time to live; id 0: one may have, nobody knows which */
+    FACT_READ,  /* one key, read alone; id 0: it was missing */
+    FACT_ITEM,  /* one key of a page; group: which page */
+    FACT_EVENT, /* one event of a watch; MODEL_MISSING: the key went */
+    FACT_LOCK,  /* a lock was taken; id: its token, lease: for how long */
     FACT_UNLOCK, /* a lock with that token was given back, or may have been */
 };
 
@@ -40,7 +41,7 @@ struct fact {
     uint64_t version; /* 0: not told */
     uint64_t index;   /* of the state that answered; 0: not told */
     uint64_t bound;   /* how old it may be, in the unit of call; HISTORY_NEVER: not told */
-    uint64_t lease;   /* FACT_LOCK; of a write its time to live, 0: none */
+    uint64_t lease;   /* FACT_LOCK; of a write or touch its time to live, 0: none */
     uint64_t call;
     uint64_t ret;
     struct model_value value;

@@ -182,15 +182,24 @@ static dkv_err fact_item(struct record_reader *r, const struct json *item, struc
     return err;
 }
 
+/* An mget with what that line says of itself. */
+static struct fact_page fact_page_of(const struct fact *f)
+{
+    return (struct fact_page){.prefix = FACTS_NONE,
+                              .from = FACTS_NONE,
+                              .next = FACTS_NONE,
+                              .line = f->line,
+                              .seen = f->seen,
+                              .bound = f->bound,
+                              .call = f->call,
+                              .ret = f->ret,
+                              .consistency = f->consistency};
+}
+
 static dkv_err fact_page(struct record_reader *r, const struct json *root, struct fact *f, struct buf *why)
 {
     bool scan = fact_word_is(json_get(root, "op"), "scan");
-    struct fact_page page = {.line = f->line,
-                             .seen = f->seen,
-                             .bound = f->bound,
-                             .call = f->call,
-                             .ret = f->ret,
-                             .consistency = f->consistency};
+    struct fact_page page = fact_page_of(f);
     const struct json *items = json_get(root, "value");
     if (!json_has_items(items)) {
         return fact_refuse(why, "value", "a list of [key,value,id,shard]");
@@ -204,6 +213,28 @@ static dkv_err fact_page(struct record_reader *r, const struct json *root, struc
         err = fact_item(r, json_at(items, i), f, why);
     }
     return err;
+}
+
+/* One that was answered has also read its key: it is a page of that one. */
+static dkv_err fact_touch(struct record_reader *r, const struct json *root, struct fact *f, struct buf *why)
+{
+    struct facts *facts = history_facts(r->history);
+    bool ok = fact_word_is(json_get(root, "outcome"), "ok");
+    if (!fact_value(r, json_get(root, "value"), &f->value) || ok != (f->value.kind != MODEL_MISSING) ||
+        ok != (f->id != 0)) {
+        return fact_refuse(why, "value, or id,", "told of a touch just if it is ok");
+    }
+    if (!fact_word_is(json_get(root, "outcome"), "not_found")) {
+        f->kind = FACT_TOUCH;
+        facts_add(facts, f);
+    }
+    if (!fact_word_is(json_get(root, "outcome"), "unknown")) {
+        const struct fact_page page = fact_page_of(f);
+        f->kind = FACT_ITEM;
+        f->group = facts_add_page(facts, &page);
+        facts_add(facts, f);
+    }
+    return DKV_OK;
 }
 
 /* ---- watches, locks ----------------------------------------------------------------------------------- */
@@ -256,16 +287,22 @@ static dkv_err fact_lock(struct record_reader *r, const struct json *root, struc
 typedef dkv_err (*fact_read_fn)(struct record_reader *r, const struct json *root, struct fact *f,
                                 struct buf *why);
 
-/* What a line of that op is; timed: it has call, return and an outcome, and says something only if it was
- * ok. */
+/* What a line of that op is; timed: it has call, return and an outcome. */
 static const struct fact_op {
     const char *name;
     fact_read_fn read;
     bool timed;
     bool keyless;
-} fact_ops[] = {{"scan", fact_page, true, false},    {"mget", fact_page, true, true},
-                {"event", fact_event, false, false}, {"watch", fact_watch, false, false},
-                {"lock", fact_lock, true, false},    {"unlock", fact_lock, true, false}};
+    unsigned telling; /* BIT() of the outcomes, beside ok, with which it says something */
+} fact_ops[] = {
+    {"scan", fact_page, true, false, 0},
+    {"mget", fact_page, true, true, 0},
+    {"touch", fact_touch, true, false, BIT(MODEL_NOT_FOUND) | BIT(MODEL_UNKNOWN)},
+    {"event", fact_event, false, false, 0},
+    {"watch", fact_watch, false, false, 0},
+    {"lock", fact_lock, true, false, 0},
+    {"unlock", fact_lock, true, false, BIT(MODEL_UNKNOWN)}, /* one that may have been given back was */
+};
 
 static const struct fact_op *fact_op_of(const struct json *root)
 {
@@ -310,12 +347,6 @@ static dkv_err fact_times(const struct fact_op *op, enum model_outcome outcome, 
     return f->ret < f->call ? fact_refuse(why, "return", "after call") : DKV_OK;
 }
 
-/* An answer that says nothing: it failed, or nobody knows. A lock that may have been given back was. */
-static bool fact_is_mute(const struct fact_op *op, enum model_outcome outcome)
-{
-    return outcome != MODEL_OK && !(outcome == MODEL_UNKNOWN && strcmp(op->name, "unlock") == 0);
-}
-
 dkv_err record_fact_read(struct record_reader *r, const struct json *root, uint32_t number, struct buf *why)
 {
     if (json_get(root, "rule") != NULL) {
@@ -330,7 +361,8 @@ dkv_err record_fact_read(struct record_reader *r, const struct json *root, uint3
     err = err == DKV_OK ? fact_times(op, outcome, root, &f, why) : err;
     err = err == DKV_OK ? record_fact_read_members(r, root, &f, why) : err;
     err = err == DKV_OK && !op->keyless ? fact_key(r, json_get(root, "key"), "key", &f.key, why) : err;
-    return err == DKV_OK && !fact_is_mute(op, outcome) ? op->read(r, root, &f, why) : err;
+    bool tells = outcome == MODEL_OK || (op->telling & BIT(outcome)) != 0;
+    return err == DKV_OK && tells ? op->read(r, root, &f, why) : err;
 }
 
 struct fact record_fact_base(uint32_t line)

@@ -81,10 +81,10 @@ static int rules_by_key_and_id(const struct fact *a, const struct fact *b)
     return order != 0 ? order : rules_cmp(a->id, b->id);
 }
 
-/* From when on that change may have made its key go. */
+/* From when on that change or touch may have made its key go. */
 static uint64_t rules_end(const struct fact *write)
 {
-    if (write->value.kind == MODEL_MISSING) {
+    if (write->kind != FACT_TOUCH && write->value.kind == MODEL_MISSING) {
         return write->call;
     }
     return write->lease == 0 || write->lease > HISTORY_NEVER - write->call ? HISTORY_NEVER
@@ -99,9 +99,10 @@ static dkv_err rules_index(struct rules *r)
     r->begin = mem_zalloc((size_t)keys + 1, sizeof *r->begin);
     r->may_go = mem_zalloc((size_t)keys + 1, sizeof *r->may_go);
     r->soonest = mem_zalloc((size_t)n + 1, sizeof *r->soonest);
+    r->ends = mem_zalloc((size_t)n + 1, sizeof *r->ends);
     r->missed = mem_zalloc((size_t)n + 1, sizeof(const struct fact_page *));
     if (r->writes == NULL || r->soonest == NULL || r->missed == NULL || r->begin == NULL ||
-        r->may_go == NULL) {
+        r->may_go == NULL || r->ends == NULL) {
         return DKV_NO_MEMORY;
     }
     for (uint32_t i = 0; i < n; i++) {
@@ -121,6 +122,7 @@ static dkv_err rules_index(struct rules *r)
         const struct fact *f = facts_get(r->facts, r->writes[i]);
         bool is_last = i + 1 == r->begin[f->key + 1];
         r->soonest[i] = is_last || f->ret < r->soonest[i + 1] ? f->ret : r->soonest[i + 1];
+        r->ends[i] = rules_end(f);
     }
     for (uint32_t i = 0; i < facts_count(r->facts); i++) {
         const struct fact *f = facts_get(r->facts, i);
@@ -175,13 +177,46 @@ const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64
 
 bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t moment)
 {
-    uint32_t n;
-    const uint32_t *writes = rules_writes(r, write->key, &n);
+    uint32_t first = r->begin[write->key] + rules_writes_up_to(r, write->key, write->id - 1);
     bool gone = r->may_go[write->key] <= moment;
-    for (uint32_t i = rules_writes_up_to(r, write->key, write->id - 1); i < n && !gone; i++) {
-        gone = rules_end(facts_get(r->facts, writes[i])) <= moment;
+    for (uint32_t i = first; i < r->begin[write->key + 1] && !gone; i++) {
+        gone = r->ends[i] <= moment;
     }
     return gone;
+}
+
+static int rules_by_id_and_latest_call(const struct fact *a, const struct fact *b)
+{
+    int order = rules_by_key_and_id(a, b);
+    return order != 0 ? order : rules_cmp(b->call, a->call);
+}
+
+/* A touch that found a write came before its end, so the last one says when that is. Any may be the last that
+ * had not returned when the latest was called. One without an answer may come at any time, upon any write. */
+static dkv_err rules_index_touches(struct rules *r)
+{
+    uint32_t n;
+    uint32_t *touches = rules_select(r, BIT(FACT_TOUCH), &n);
+    if (touches == NULL) {
+        return DKV_NO_MEMORY;
+    }
+    rules_sort(r, touches, n, rules_by_id_and_latest_call);
+    const struct fact *latest = NULL;
+    for (uint32_t i = 0; i < n; i++) {
+        const struct fact *touch = facts_get(r->facts, touches[i]);
+        const struct fact *write = rules_last_write(r, touch->key, touch->id);
+        bool is_placed = write != NULL && write->id == touch->id;
+        uint64_t *end = is_placed ? &r->ends[rules_place(r, write)] : &r->may_go[touch->key];
+        if (latest == NULL || rules_by_key_and_id(latest, touch) != 0) {
+            latest = touch;
+            *end = is_placed ? HISTORY_NEVER : *end;
+        }
+        if ((touch->id == 0 || touch->ret >= latest->call) && rules_end(touch) < *end) {
+            *end = rules_end(touch);
+        }
+    }
+    mem_free(touches);
+    return DKV_OK;
 }
 
 dkv_err rules_run(struct rules *r, const struct history *h)
@@ -192,6 +227,7 @@ dkv_err rules_run(struct rules *r, const struct history *h)
     ensure(history_ok(h));
     *r = (struct rules){.history = h, .facts = history_facts(h)};
     dkv_err err = rules_index(r);
+    err = err == DKV_OK ? rules_index_touches(r) : err;
     for (size_t i = 0; i < sizeof rules / sizeof rules[0] && err == DKV_OK; i++) {
         err = rules[i](r);
     }
@@ -209,6 +245,7 @@ void rules_fini(struct rules *r)
     mem_free(r->writes);
     mem_free(r->begin);
     mem_free(r->soonest);
+    mem_free(r->ends);
     mem_free(r->missed);
     mem_free(r->may_go);
     *r = (struct rules){0};

@@ -10,8 +10,9 @@
  *            a scan has the keys that were asked for, each once, in order, and gets further
  *   sum      numbers put in one transaction, and since then only moved by transactions, have their sum on
  *            every page that has them all
- *   ttl      no key goes before its time to live is over, and none comes back: what a linearizable page has
- *            missed stays gone. (A read that misses it too early breaks the rule of its consistency.)
+ *   ttl      no key goes before the time to live of its put, or of its last touch, is over, and none comes
+ *            back: what a linearizable page has missed stays gone. (A read that misses it too early breaks
+ *            the rule of its consistency.)
  *   watch    every change once, in order, none left out, each version after the one before
  *   lock     the tokens of a lock rise, and no two holders' leases overlap
  *   fence    no write passed with the token of a lock that had a newer holder
@@ -45,6 +46,7 @@ struct rules {
     uint32_t write_count;
     uint32_t *begin;   /* of each key's in writes, and the end */
     uint64_t *soonest; /* beside writes: the earliest return of that one and the later ones of its key */
+    uint64_t *ends;    /* beside writes: from when on it may have made its key go, as it was touched last */
     const struct fact_page **missed; /* beside writes: the first linearizable page to miss its key after it */
     uint64_t *may_go;                /* by key: from when on it may go by a change that has no id */
 };

@@ -23,8 +23,8 @@ uint32_t rules_place(const struct rules *r, const struct fact *write);
 /* The last of them that was acknowledged before that moment; NULL: there is none. */
 const struct fact *rules_last_before(const struct rules *r, uint32_t key, uint64_t moment);
 
-/* May the key have gone after that write, and by that moment? By its time to live or that of a later one, or
- * by a delete, acknowledged or not; but by nothing that was only called later. */
+/* May the key have gone after that write, and by that moment? By its time to live or that of a later one, as
+ * touches left them, or by a delete, acknowledged or not; but by nothing that was only called later. */
 bool rules_may_be_gone(const struct rules *r, const struct fact *write, uint64_t moment);
 
 /* Hold a read that is no fact of the history against its token and its bound. */

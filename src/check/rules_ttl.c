@@ -7,11 +7,18 @@
 static void ttl_check_event(struct rules *r, const struct fact *event)
 {
     const struct fact *put = rules_last_write(r, event->key, event->id);
-    bool early = put != NULL && put->lease != 0 && !rules_may_be_gone(r, put, event->ret);
+    uint64_t end = put == NULL ? HISTORY_NEVER : r->ends[rules_place(r, put)];
+    bool is_timed =
+        put != NULL && put->value.kind != MODEL_MISSING && (put->lease != 0 || end != HISTORY_NEVER);
+    bool early = is_timed && !rules_may_be_gone(r, put, event->ret);
     struct buf *out = early ? rules_break(r, "ttl", put->line, event->line) : NULL;
     if (out != NULL) {
         rules_put_key(r, put->key, out);
-        buf_printf(out, " went %" PRIu64 " before its time", put->call + put->lease - event->ret);
+        if (end == HISTORY_NEVER) {
+            buf_put_text(out, " went, though it was to stay");
+        } else {
+            buf_printf(out, " went %" PRIu64 " before its time", end - event->ret);
+        }
     }
 }
 

@@ -126,6 +126,7 @@ say "a history that was tampered with is a violation"
 for kind in put get scan event; do
     grep -q "\"op\":\"$kind\".*\"outcome\":\"ok\"\|\"op\":\"event\"" "$history" || fail "no $kind in the history"
 done
+grep -q '"op":"touch".*"outcome":"ok"' "$history" || fail "no touch in the history"
 # The last linearizable read of a key that was put gets another id: of a write that nobody made.
 awk '/"op":"get"/ && /"outcome":"ok"/ && !/consistency/ && /"id":/ { last = NR } { line[NR] = $0 }
     END {
