@@ -244,11 +244,10 @@ static void trace_end_scan(struct tracer *t, uint64_t now)
     t->from = next;
 }
 
-static void trace_end_mget(struct tracer *t, uint64_t now)
+static void trace_end_gets(struct tracer *t, struct json *line, uint64_t now)
 {
     struct txn_results results;
     struct json *items = json_new_array();
-    struct json *line = trace_line(t, "mget", slice_of(NULL, 0));
     const struct slice keys[2] = {buf_slice(&t->key), buf_slice(&t->other)};
     bool ok = t->call.reply.err == DKV_OK && txn_results_init(&results, t->call.reply.value) == DKV_OK;
     for (uint32_t i = 0; ok && i < results.n && i < 2; i++) {
@@ -260,6 +259,11 @@ static void trace_end_mget(struct tracer *t, uint64_t now)
     }
     json_set(line, "value", items);
     trace_end_page(t, line, ok, now);
+}
+
+static void trace_end_mget(struct tracer *t, uint64_t now)
+{
+    trace_end_gets(t, trace_line(t, "mget", slice_of(NULL, 0)), now);
 }
 
 /* Told as a page, which rules judge: the search knows nothing of keys that go by themselves. */
@@ -295,7 +299,18 @@ static struct json *trace_balance(int64_t balance)
     return json_new_text(text);
 }
 
-/* One that was made, or may have been, is a cas of each account. One that was refused has no line, for it
+/* It read its accounts in the moment of the comparison, so nobody has to guess who may have come between. */
+static void trace_end_refused(struct tracer *t, uint64_t now)
+{
+    struct json *line = trace_line(t, "refused", slice_of(NULL, 0));
+    struct json *compared = json_new_array();
+    json_add(compared, json_new_number(t->ids[0]));
+    json_add(compared, json_new_number(t->ids[1]));
+    json_set(line, "compared", compared);
+    trace_end_gets(t, line, now);
+}
+
+/* One that was made, or may have been, is a cas of each account. One that was refused is none, for it
  * compared ids: had it taken effect, the next one would start from a balance that nobody wrote. */
 static void trace_end_transfer(struct tracer *t, uint64_t now)
 {
@@ -307,7 +322,11 @@ static void trace_end_transfer(struct tracer *t, uint64_t now)
         t->trace->failed = true;
         return;
     }
-    if (ok ? !results.then_taken : strcmp(trace_outcome(t), "unknown") != 0) {
+    if (ok && !results.then_taken) {
+        trace_end_refused(t, now);
+        return;
+    }
+    if (!ok && strcmp(trace_outcome(t), "unknown") != 0) {
         return;
     }
     for (uint32_t i = 0; i < 2; i++) {

@@ -54,7 +54,7 @@ enum trace_kind {
     TRACE_TTL_PUT,       /* a new value and time to live for it, or */
     TRACE_TOUCH,         /* a new time to live alone, or none */
     TRACE_TRANSFER_READ, /* two accounts, then */
-    TRACE_TRANSFER,      /* money from one to the other, if they are as they were read */
+    TRACE_TRANSFER,      /* money from one to the other, if they are as they were read; else both again */
     TRACE_BANK,          /* all accounts */
     TRACE_LOCK,
     TRACE_FENCED, /* a put under the lock */

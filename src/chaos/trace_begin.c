@@ -80,13 +80,15 @@ static void trace_make_transfer_read(struct tracer *t)
 static void trace_make_transfer(struct tracer *t)
 {
     t->delta = 1 + (int64_t)rng_below(&t->trace->rng, 5);
-    txn_put_counts(&t->body, &(struct txn_counts){.compares = 2, .then_ops = 2});
+    txn_put_counts(&t->body, &(struct txn_counts){.compares = 2, .then_ops = 2, .else_ops = 2});
     trace_put_compare(&t->body, buf_slice(&t->key), t->ids[0]);
     trace_put_compare(&t->body, buf_slice(&t->other), t->ids[1]);
     t->balances[0] -= t->delta;
     t->balances[1] += t->delta;
     trace_put_balance(&t->body, buf_slice(&t->key), t->balances[0]);
     trace_put_balance(&t->body, buf_slice(&t->other), t->balances[1]);
+    txn_put_op(&t->body, &(struct txn_op){.kind = TXN_GET, .key = buf_slice(&t->key)});
+    txn_put_op(&t->body, &(struct txn_op){.kind = TXN_GET, .key = buf_slice(&t->other)});
 }
 
 static void trace_make_mget(struct tracer *t)

@@ -37,11 +37,12 @@ struct fact {
     uint32_t token; /* vector that was answered */
     uint32_t fence; /* FACT_WRITE: the lock that had to be held; FACTS_NONE: none */
     uint64_t fence_token;
-    uint64_t id;      /* of the key's last change; 0: not told, or missing */
-    uint64_t version; /* 0: not told */
-    uint64_t index;   /* of the state that answered; 0: not told */
-    uint64_t bound;   /* how old it may be, in the unit of call; HISTORY_NEVER: not told */
-    uint64_t lease;   /* FACT_LOCK; of a write or touch its time to live, 0: none */
+    uint64_t id;       /* of the key's last change; 0: not told, or missing */
+    uint64_t version;  /* 0: not told */
+    uint64_t index;    /* of the state that answered; 0: not told */
+    uint64_t bound;    /* how old it may be, in the unit of call; HISTORY_NEVER: not told */
+    uint64_t lease;    /* FACT_LOCK; of a write or touch its time to live, 0: none */
+    uint64_t compared; /* FACT_ITEM of a refusal: the id that the key was to have */
     uint64_t call;
     uint64_t ret;
     struct model_value value;
@@ -64,6 +65,7 @@ struct fact_page {
     uint64_t call;
     uint64_t ret;
     enum consistency consistency;
+    bool refused; /* it is what a transaction found whose comparison of ids failed */
 };
 
 /* What a client watched: he was to hear every change above `from` and up to `to`. */

@@ -6,8 +6,9 @@
 
 #include <stdlib.h>
 
-static const char *const fact_members[] = {"shard", "id",  "version", "index", "consistency", "bound", "seen",
-                                           "token", "ttl", "fence",   "from",  "next",        "prefix"};
+static const char *const fact_members[] = {"shard", "id",   "version", "index",   "consistency",
+                                           "bound", "seen", "token",   "ttl",     "fence",
+                                           "from",  "next", "prefix",  "compared"};
 
 bool record_fact_has_member(const char *name)
 {
@@ -201,6 +202,8 @@ static dkv_err fact_page(struct record_reader *r, const struct json *root, struc
     bool scan = fact_word_is(json_get(root, "op"), "scan");
     struct fact_page page = fact_page_of(f);
     const struct json *items = json_get(root, "value");
+    const struct json *compared = json_get(root, "compared");
+    page.refused = fact_word_is(json_get(root, "op"), "refused");
     if (!json_has_items(items)) {
         return fact_refuse(why, "value", "a list of [key,value,id,shard]");
     }
@@ -210,7 +213,10 @@ static dkv_err fact_page(struct record_reader *r, const struct json *root, struc
     f->kind = FACT_ITEM;
     f->group = facts_add_page(history_facts(r->history), &page);
     for (size_t i = 0; i < json_len(items) && err == DKV_OK; i++) {
-        err = fact_item(r, json_at(items, i), f, why);
+        bool good = !page.refused || (json_len(compared) == json_len(items) &&
+                                      json_get_number(json_at(compared, i), &f->compared));
+        err = good ? fact_item(r, json_at(items, i), f, why)
+                   : fact_refuse(why, "compared", "an id for each key");
     }
     return err;
 }
@@ -297,6 +303,7 @@ static const struct fact_op {
 } fact_ops[] = {
     {"scan", fact_page, true, false, 0},
     {"mget", fact_page, true, true, 0},
+    {"refused", fact_page, true, true, 0},
     {"touch", fact_touch, true, false, BIT(MODEL_NOT_FOUND) | BIT(MODEL_UNKNOWN)},
     {"event", fact_event, false, false, 0},
     {"watch", fact_watch, false, false, 0},

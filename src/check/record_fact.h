@@ -4,6 +4,7 @@
  *                             "ttl" "fence":[lock,token]
  *   {"op":"scan","key":PREFIX,"from":KEY,"next":KEY,"value":[[key,value,id,shard]...],...}
  *   {"op":"mget","value":[[key,value,id,shard]...],...}          value null, id 0: missing
+ *   {"op":"refused","value":[[key,value,id,shard]...],"compared":[id...],...}    also an mget
  *   {"op":"touch","key":k,"value":v,"id":9,"ttl":n,...}          the value that it found; no ttl: for ever
  *   {"op":"event","client":W,"key":k,"value":v,"shard":1,"id":9,"version":2,"return":20}   value null: gone
  *   {"op":"watch","client":W,"key":k,"prefix":true,"seen":{"1":5},"token":{"1":9}}     what W was to hear

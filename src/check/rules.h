@@ -10,6 +10,7 @@
  *            a scan has the keys that were asked for, each once, in order, and gets further
  *   sum      numbers put in one transaction, and since then only moved by transactions, have their sum on
  *            every page that has them all
+ *   refusal  a transaction that was refused found another id than it had compared
  *   ttl      no key goes before the time to live of its put, or of its last touch, is over, and none comes
  *            back: what a linearizable page has missed stays gone. (A read that misses it too early breaks
  *            the rule of its consistency.)

@@ -193,6 +193,20 @@ static void page_check_next(const struct page_look *l)
     }
 }
 
+/* That it found what it says, the other rules see to. */
+static void page_check_refusal(const struct page_look *l)
+{
+    bool groundless = l->page->refused;
+    for (uint32_t i = 0; i < l->n && groundless; i++) {
+        const struct fact *f = facts_get(l->rules->facts, l->handles[i]);
+        groundless = f->id == f->compared;
+    }
+    struct buf *out = groundless ? rules_break(l->rules, "refusal", l->page->line, 0) : NULL;
+    if (out != NULL) {
+        buf_put_text(out, "the transaction was refused, though every key had the id that it compared");
+    }
+}
+
 static void page_check_sum(struct page_look *l, const struct fact_sum *sum)
 {
     struct rules *r = l->rules;
@@ -230,6 +244,7 @@ static void page_check(struct page_look *l)
     }
     page_check_order(l);
     page_check_next(l);
+    page_check_refusal(l);
     for (uint32_t i = 0; i < facts_sums(f); i++) {
         page_check_sum(l, facts_sum(f, i));
     }

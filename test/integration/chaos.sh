@@ -161,7 +161,13 @@ awk 'function member(text, name) {
 (($(wc -l <"$DIR/tampered.jsonl") + 1 == $(wc -l <"$history"))) || fail "no event to leave out"
 expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 
-# Some transfers that were made are left out, as those are that were refused. The sum is still right.
+# Transfers that were refused had compared the very ids that they found.
+item='\["[^"]*","[^"]*",([0-9]+),[0-9]+\]'
+sed -E 's/"compared":\[[0-9,]*\](,"value":\['"$item,$item"')/"compared":[\2,\3]\1/' "$history" >"$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
+[[ $OUT == 'rule refusal broken'* ]] || fail "$OUT"
+
+# Some transfers that were made are left out, as if they had been refused. The sum is still right.
 awk '!(/"op":"cas"/ && /bank/ && /"outcome":"ok"/ && n++ % 20 >= 18)' \
     "$history" >"$DIR/tampered.jsonl"
 expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
