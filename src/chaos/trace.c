@@ -201,7 +201,19 @@ static void trace_end_page(struct tracer *t, struct json *line, bool ok, uint64_
     trace_write(t->trace, line);
 }
 
-static bool trace_read_scan(const struct tracer *t, struct json *items, struct buf *next)
+/* No rule asks who wrote a number; the search does. So the last look at the bank finds a transfer that was
+ * refused and made all the same, also if no other one came after it. */
+static void trace_end_account(const struct tracer *t, struct slice key, struct slice value, uint64_t now)
+{
+    if (t->kind == TRACE_BANK && t->call.request.consistency == READ_LINEARIZABLE) {
+        struct json *line = trace_line(t, "get", key);
+        json_set(line, "value", json_new_bytes(value));
+        trace_set_times(line, t, now, "ok");
+        trace_write(t->trace, line);
+    }
+}
+
+static bool trace_read_scan(const struct tracer *t, struct json *items, struct buf *next, uint64_t now)
 {
     struct pack_doc *doc = pack_doc_new();
     const struct pack_value *page = NULL;
@@ -218,6 +230,7 @@ static bool trace_read_scan(const struct tracer *t, struct json *items, struct b
                pack_get_u64(pack_at(item, 2), &id);
         if (good) {
             trace_add_item(t, items, key, value, id);
+            trace_end_account(t, key, value, now);
         }
     }
     if (good && pack_get_bytes(pack_find(page, "next"), &key)) {
@@ -235,7 +248,7 @@ static void trace_end_scan(struct tracer *t, uint64_t now)
     struct json *line = trace_line(t, "scan", buf_slice(&t->key));
     bool ok = t->call.reply.err == DKV_OK;
     bool reverse = t->call.request.reverse;
-    t->trace->failed = t->trace->failed || (ok && !trace_read_scan(t, items, &next));
+    t->trace->failed = t->trace->failed || (ok && !trace_read_scan(t, items, &next, now));
     json_set(line, "value", items);
     json_set(line, reverse ? "next" : "from", trace_bytes_or_null(&t->from));
     json_set(line, reverse ? "from" : "next", trace_bytes_or_null(&next));

@@ -172,6 +172,12 @@ awk '!(/"op":"cas"/ && /bank/ && /"outcome":"ok"/ && n++ % 20 >= 18)' \
     "$history" >"$DIR/tampered.jsonl"
 expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 
+# So is the very last one, which no other one builds upon: only a look at the bank tells that it was made.
+awk '/"op":"cas"/ && /bank/ && /"outcome":"ok"/ { last = NR } { line[NR] = $0 }
+    END { for (i = 1; i <= NR; i++) if (i != last && i != last - 1) print line[i] }' \
+    "$history" >"$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
+
 # The last look at the bank finds nothing, as if all its transfers were lost.
 awk '/"op":"scan"/ && /bank/ { last = NR } { line[NR] = $0 }
     END {
