@@ -133,11 +133,16 @@ size_t door_unsent(const struct conn *c)
     return c->out.len + (c->stream == NULL ? 0 : c->stream->unsent);
 }
 
+bool door_holds_much(const struct conn *c)
+{
+    return door_unsent(c) + c->waiting_bytes >= door_share(c->door, CONN_OUTPUT_BYTES_MAX);
+}
+
 bool door_is_full(const struct conn *c)
 {
     return c->inflight >= CONN_INFLIGHT_MAX ||
            (c->inflight > 0 && c->inflight_bytes >= door_share(c->door, CONN_INFLIGHT_BYTES)) ||
-           door_unsent(c) + c->waiting_bytes >= door_share(c->door, CONN_OUTPUT_BYTES_MAX);
+           door_holds_much(c);
 }
 
 bool ask_is_next(const struct ask *ask)
@@ -215,25 +220,6 @@ static bool conn_has_room(const struct conn *c, const struct ask *ask, size_t by
            before + bytes <= door_share(c->door, CONN_OUTPUT_BYTES_MAX);
 }
 
-bool door_can_expect(const struct conn *c, size_t bytes)
-{
-    size_t before = door_unsent(c) + c->waiting_bytes + c->expected_bytes;
-    return before + bytes <= door_share(c->door, CONN_OUTPUT_BYTES_MAX);
-}
-
-void door_expect(struct conn *c, size_t bytes)
-{
-    c->expected_bytes += bytes;
-}
-
-void door_expect_no_more(struct conn *c, size_t bytes)
-{
-    if (bytes > 0) {
-        c->expected_bytes -= bytes;
-        door_touch(c); /* others may have been put off for that room */
-    }
-}
-
 static void ask_put_off(struct ask *ask, enum ask_state state, size_t bytes)
 {
     ask->state = state;
@@ -254,7 +240,7 @@ void door_ask_again(struct conn *c)
         struct ask *ask = CONTAINER(item, struct ask, link);
         if (ask_is_due(ask)) {
             c->later--;
-            door_expect(c, ask->answer_bytes);
+            c->expected_bytes += ask->answer_bytes;
             ask_go(ask);
         }
     }
@@ -308,7 +294,10 @@ static void conn_on_reply(struct router_call *call, const struct reply *reply)
     struct ask *ask = CONTAINER(call, struct ask, call);
     struct conn *c = ask->conn;
     c->parked_bytes += ask->copy.len;
-    door_expect_no_more(c, ask->answer_bytes);
+    if (ask->answer_bytes > 0) {
+        door_touch(c); /* others may have been put off for the room that was kept for this one */
+    }
+    c->expected_bytes -= ask->answer_bytes;
     ask->answer_bytes = 0;
     if (c->stream == NULL || op_is_change(call->request.op) || conn_has_room(c, ask, reply->value.len)) {
         router_count(call, reply);

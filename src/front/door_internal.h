@@ -131,7 +131,7 @@ struct conn {
     size_t parked_bytes;   /* of requests in flight that the router does not have */
     size_t waiting_bytes;  /* of answers before their turn */
     uint32_t later;        /* asks that are to be sent again */
-    size_t expected_bytes; /* of room that is kept for answers to come */
+    size_t expected_bytes; /* that those sent again will take */
     size_t taken_bytes;    /* its part of the door's */
     size_t turn_bytes;     /* the work of this turn, see door.c */
     uint64_t since_ms;     /* of its beginning */
@@ -159,10 +159,8 @@ void ask_ride(struct ask *ask);
 void ask_hear(struct ask *ask, const struct reply *reply);
 void ask_hold(struct ask *ask);
 
-/* Is there room for so many bytes of answers more? Keep it for them; they have come. */
-bool door_can_expect(const struct conn *c, size_t bytes);
-void door_expect(struct conn *c, size_t bytes);
-void door_expect_no_more(struct conn *c, size_t bytes);
+/* It has as many bytes of answers as it may have: the client is slow, or a former answer is. */
+bool door_holds_much(const struct conn *c);
 
 /* All former requests were answered, or the protocol has no order. */
 bool ask_is_next(const struct ask *ask);

@@ -7,6 +7,7 @@
 #define DKV_FRONT_RESP_H
 
 #include "front/cursors.h"
+#include "front/resp_bundle.h"
 #include "front/resp_order.h"
 #include "proto/resp.h"
 
@@ -43,6 +44,7 @@ struct resp_guest {
 struct resp_hall {
     struct cursors cursors;
     struct resp_keys keys;
+    struct bundle_budget bundled;
     size_t multi_bytes; /* that connections keep for EXEC */
     struct buf line;    /* a line as a request, within a call */
     uint64_t commands;

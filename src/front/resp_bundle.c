@@ -2,9 +2,14 @@
 #include "front/resp_bundle.h"
 
 #include "front/resp_internal.h"
+#include "front/router_internal.h"
 
 #define BUNDLE_BYTES   (TXN_BYTES_MAX / 4) /* of its requests */
 #define BUNDLE_SHORTER 4u                  /* times, after a refusal */
+
+/* The budget of a second. A write without an answer has those after it remembered for some five. */
+#define BUDGET_BYTES_MAX   (ANSWERS_BYTES_MAX / 8)
+#define BUDGET_MEMORY_PART 32u /* of --max-memory */
 
 /* ---- parts -------------------------------------------------------------------------------------------- */
 
@@ -102,6 +107,29 @@ static bool bundle_writes(const struct resp_ask *a)
     return op_is_write(a->ask.call.request.op);
 }
 
+/* What a write finds is in its own weight (door_hold()). */
+static bool bundle_reads_value(const struct resp_ask *a)
+{
+    return !bundle_writes(a) && !a->ask.call.request.keys_only;
+}
+
+static struct bundle_budget *bundle_budget(struct door *d)
+{
+    struct bundle_budget *budget = &d->resp.bundled;
+    uint64_t second = router_now(d->router) / 1000;
+    budget->found = second == budget->second ? budget->found : 0;
+    budget->second = second;
+    return budget;
+}
+
+static bool bundle_may_read_value(const struct conn *c)
+{
+    const struct bundle_budget *budget = bundle_budget(c->door);
+    size_t bytes = budget->found + budget->expected + TXN_BYTES_MAX;
+    return bytes <= BUDGET_BYTES_MAX && bytes <= c->door->router->config.limits.memory / BUDGET_MEMORY_PART &&
+           !door_holds_much(c);
+}
+
 bool bundle_begin(struct bundle_row *row, struct resp_ask *first)
 {
     row->n = row->taken = row->ops = 0;
@@ -114,7 +142,7 @@ bool bundle_add(struct bundle_row *row, struct resp_ask *next)
 {
     if (row->n >= next->turn.most || row->n >= row->asks[0]->turn.most ||
         (next->command->flags & RESP_NO_MULTI) != 0 || next->consistency != READ_LINEARIZABLE ||
-        (!bundle_writes(next) && !door_can_expect(next->ask.conn, TXN_BYTES_MAX))) {
+        (bundle_reads_value(next) && !bundle_may_read_value(next->ask.conn))) {
         return false;
     }
     row->ops += part_ops(&next->ask.call.request);
@@ -132,7 +160,7 @@ bool bundle_add(struct bundle_row *row, struct resp_ask *next)
 struct bundle {
     struct router_call call;
     struct buf body;
-    size_t expected_bytes; /* for its reads; a write that finds a value has its own weight */
+    bool reads_values;
     uint32_t n;
     struct resp_ask *asks[];
 };
@@ -184,7 +212,11 @@ static void bundle_on_reply(struct router_call *call, const struct reply *reply)
 {
     struct bundle *b = CONTAINER(call, struct bundle, call);
     struct conn *c = b->asks[0]->ask.conn;
-    door_expect_no_more(c, b->expected_bytes);
+    if (b->reads_values) {
+        struct bundle_budget *budget = bundle_budget(c->door);
+        budget->expected -= TXN_BYTES_MAX;
+        budget->found += reply->value.len;
+    }
     if (bundle_falls_apart(reply->err) && c->stream != NULL) {
         bundle_unpack(b->asks, b->n);
     } else {
@@ -211,12 +243,11 @@ void bundle_send(const struct bundle_row *row)
     }
     txn_put_counts(&b->body, &counts);
     for (uint32_t i = 0; i < n; i++) {
-        if (part_put(&b->body, &b->asks[i]->ask.call.request) && !bundle_writes(b->asks[i])) {
-            b->expected_bytes = TXN_BYTES_MAX;
-        }
+        (void)part_put(&b->body, &b->asks[i]->ask.call.request);
+        b->reads_values = b->reads_values || bundle_reads_value(b->asks[i]);
         ask_ride(&b->asks[i]->ask);
     }
-    door_expect(c, b->expected_bytes);
+    c->door->resp.bundled.expected += b->reads_values ? TXN_BYTES_MAX : 0;
     b->call.request = (struct request){.op = OP_TXN, .value = buf_slice(&b->body)};
     b->call.message_bytes = b->body.len;
     b->call.cb = bundle_on_reply;

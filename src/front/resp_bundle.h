@@ -6,8 +6,11 @@
  *   GET  [ SET  GET  MSET  TTL  EXEC  PERSIST ]  GET  GET
  *
  * A bundle begins and ends with a write: reads alone need no log. Outside of bundles stay commands about
- * several tags or of several steps (APPEND), stale reads, which have to work without a quorum, and reads
- * while the connection has no room for what they may find: behind a later write nobody can ask them again.
+ * several tags or of several steps (APPEND), and stale reads, which have to work without a quorum.
+ *
+ * A value that is read in a bundle is dear. It cannot be put off and asked for again, for a later write is
+ * done by then; and every replica remembers it, as part of a write's answer, until the writes that this node
+ * sent before have theirs. So the node has a budget for such values, and beyond it reads go alone.
  *
  * If the store refuses the whole for a limit, its commands go in shorter bundles, in the end one by one. */
 #ifndef DKV_FRONT_RESP_BUNDLE_H
@@ -19,6 +22,13 @@
 struct resp_ask;
 
 #define BUNDLE_MAX TXN_MIXED_MAX /* operations, and so commands */
+
+/* Bytes of values, of all connections of a node. All-zero: none. */
+struct bundle_budget {
+    size_t expected; /* that bundles under way may find */
+    size_t found;    /* in this second */
+    uint64_t second;
+};
 
 /* Commands that could go together, in their order. */
 struct bundle_row {

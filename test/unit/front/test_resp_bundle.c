@@ -41,16 +41,16 @@ static void hand_in(void)
     buf_reset(&lines);
 }
 
-/* Returns the most room that was kept for answers meanwhile. */
+/* Returns the most that bundles under way could have found meanwhile. */
 static size_t hear_all(void)
 {
-    const struct conn *c = CONTAINER(hall.door->conns.next, struct conn, link);
+    const struct bundle_budget *budget = &hall.door->resp.bundled;
     size_t most = 0;
     for (unsigned idle_ms = 0; idle_ms < 100; idle_ms = door_is_idle(hall.door) ? idle_ms + 1 : 0) {
         hall_pass(&hall, 1);
-        most = c->expected_bytes > most ? c->expected_bytes : most;
+        most = budget->expected > most ? budget->expected : most;
     }
-    ck_assert_uint_eq(c->expected_bytes, 0);
+    ck_assert_uint_eq(budget->expected, 0);
     return most;
 }
 
@@ -195,18 +195,56 @@ START_TEST(values_that_are_too_long_together_come_in_shorter_bundles)
 }
 END_TEST
 
-/* Nobody could ask again for what they found, so a few bytes of requests would make a node hold it all. */
-START_TEST(reads_go_along_only_while_there_is_room_for_what_they_may_find)
+/* A few bytes of requests must not make a node hold, and every replica remember, ever so many of values. */
+START_TEST(clients_that_read_long_values_between_writes_are_slowed_down_and_served)
 {
-    guest_ask(&guest, "PING");
-    for (unsigned tag = 0; tag < 40; tag++) {
-        buf_printf(&lines, "INCR {%u}\nINCR {%u}\nGET {%u}\nINCR {%u}\n", tag, tag, tag, tag);
+    struct guest others[40];
+    set_long("{t}long", 30000);
+    hall.door->router->config.limits.memory = 128u << 20;
+    repeat(30, "DEL {t}a\nSTRLEN {t}long\n");
+    for (unsigned i = 0; i < 40; i++) {
+        guest_call(&others[i], &hall);
+        guest_send(&others[i], buf_slice(&lines));
     }
-    hand_in();
     size_t most = hear_all();
     ck_assert_uint_ge(most, 2 * TXN_BYTES_MAX);
-    ck_assert_uint_le(most, CONN_OUTPUT_BYTES_MAX);
-    ck_assert_uint_eq(times_heard(":1\r\n:2\r\n$1\r\n2\r\n:3\r\n"), 40);
+    ck_assert_uint_le(most, 4 * TXN_BYTES_MAX);
+    for (unsigned i = 0; i < 40; i++) {
+        ck_assert_uint_eq(others[i].heard.len, 30 * strlen(":0..:30000.."));
+        guest_fini(&others[i]);
+    }
+}
+END_TEST
+
+START_TEST(what_was_found_counts_until_the_next_second)
+{
+    set_long("{t}long", 900000);
+    hall.door->router->config.limits.memory = 48u << 20;
+    hall_pass(&hall, 1000 - router_now(hall.door->router) % 1000);
+    for (unsigned i = 0; i < 3; i++) {
+        repeat(1, "DEL {t}a\nDEL {t}a\nSTRLEN {t}long\nDEL {t}a\n");
+        hand_in();
+        ck_assert_uint_eq(hear_all(), i == 1 ? 0 : TXN_BYTES_MAX);
+        hall_pass(&hall, i * 1000);
+    }
+}
+END_TEST
+
+/* Its answers wait for one that does not come. */
+START_TEST(a_connection_that_holds_much_has_no_more_values_in_bundles)
+{
+    struct link *fresh = &hall.door->router->fresh;
+    set_long("{t}long", 900000);
+    repeat(1, "DEL other\n");
+    repeat(14, "DEL {t}a\nDEL {t}a\nGET {t}long\nDEL {t}a\nREADONLY\nTYPE {t}a\nREADWRITE\n");
+    hand_in();
+    struct router_call *first = CONTAINER(list_pop(fresh), struct router_call, link);
+    hall_pass(&hall, 3000);
+    const struct conn *c = CONTAINER(hall.door->conns.next, struct conn, link);
+    ck_assert_uint_le(c->waiting_bytes, CONN_OUTPUT_BYTES_MAX + TXN_BYTES_MAX);
+    router_answer(first, &(struct reply){.err = DKV_NOT_FOUND});
+    hear_all();
+    ck_assert_uint_eq(times_heard("$900000\r\n"), 14);
 }
 END_TEST
 
@@ -290,7 +328,9 @@ Suite *resp_bundle_suite(void)
     tcase_add_test(t, reads_before_the_first_write_and_behind_the_last_stay_outside);
     tcase_add_loop_test(t, a_command_about_two_tags_waits_for_both, 0, 4);
     tcase_add_test(t, values_that_are_too_long_together_come_in_shorter_bundles);
-    tcase_add_test(t, reads_go_along_only_while_there_is_room_for_what_they_may_find);
+    tcase_add_test(t, clients_that_read_long_values_between_writes_are_slowed_down_and_served);
+    tcase_add_test(t, what_was_found_counts_until_the_next_second);
+    tcase_add_test(t, a_connection_that_holds_much_has_no_more_values_in_bundles);
     tcase_add_test(t, of_a_read_nobody_says_that_its_outcome_is_unknown);
     tcase_add_test(t, a_client_may_go_while_its_bundle_is_under_way);
     tcase_add_test(t, without_a_quorum_they_fail_together);
