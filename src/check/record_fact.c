@@ -204,7 +204,7 @@ static dkv_err fact_page(struct record_reader *r, const struct json *root, struc
     const struct json *items = json_get(root, "value");
     const struct json *compared = json_get(root, "compared");
     page.refused = fact_word_is(json_get(root, "op"), "refused");
-    if (!json_has_items(items)) {
+    if (!json_has_items(items) || (page.refused && json_len(items) == 0)) {
         return fact_refuse(why, "value", "a list of [key,value,id,shard]");
     }
     dkv_err err = fact_optional_key(r, root, "from", &page.from, why);

@@ -77,6 +77,8 @@ static const struct {
      "fence is not [lock,token]"},
     {"\"op\":\"scan\",\"key\":\"k\",\"value\":[[\"k\",\"v\",1]],\"call\":1,\"return\":2,\"outcome\":\"ok\"",
      "value is not a list of [key,value,id,shard]"},
+    {"\"op\":\"refused\",\"value\":[],\"call\":1,\"return\":2,\"outcome\":\"ok\"",
+     "value is not a list of [key,value,id,shard]"},
     {"\"op\":\"scan\",\"key\":\"k\",\"value\":[],\"call\":1,\"return\":2,\"outcome\":\"ok\",\"from\":7",
      "from is not a string"},
     {"\"op\":\"event\",\"key\":\"k\",\"value\":\"v\",\"return\":2,\"id\":1",
