@@ -11,6 +11,7 @@ void once_init(struct once *o, const uint8_t identity[CLIENT_ID_BYTES])
         memcpy(client, identity, sizeof client);
         client[0] ^= (uint8_t)i;
         numbering_init(&o->own[i], client);
+        o->marks[i] = 0;
     }
     o->present = &o->own[0];
 }
@@ -51,6 +52,19 @@ static struct numbering *once_choose(struct once *o)
         o->present = &o->own[i];
     }
     return numbering_span(o->present) < NODE_WINDOW ? o->present : NULL;
+}
+
+bool once_end_round(struct once *o)
+{
+    for (unsigned i = 0; i < NODE_IDENTITIES; i++) {
+        if (numbering_lowest(&o->own[i]) <= o->marks[i]) {
+            return false;
+        }
+    }
+    for (unsigned i = 0; i < NODE_IDENTITIES; i++) {
+        o->marks[i] = o->own[i].last;
+    }
+    return true;
 }
 
 static void once_lend(struct router_call *call)

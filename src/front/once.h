@@ -31,11 +31,16 @@ struct router_call;
 struct once {
     uint64_t log_time[SHARDS_MAX + 1]; /* of each shard, as last heard; 0: nothing was */
     struct numbering own[NODE_IDENTITIES];
-    struct numbering *present; /* whose turn it is: as few as may be, or shards would remember more */
+    struct numbering *present;       /* whose turn it is: as few as may be, or shards would remember more */
+    uint64_t marks[NODE_IDENTITIES]; /* the last number of each, at the end of the round before */
 };
 
 /* identity: random, of this start of the node. */
 void once_init(struct once *o, const uint8_t identity[CLIENT_ID_BYTES]);
+
+/* End a round of this node's own writes, if all of the round before it have their answers: so shards may
+ * forget all but those of the last two. False: the round goes on. */
+bool once_end_round(struct once *o);
 
 /* Whether this node takes identities: HELLO tells. */
 bool once_counts(const struct node *n);

@@ -6,10 +6,7 @@
 
 #define BUNDLE_BYTES   (TXN_BYTES_MAX / 4) /* of its requests */
 #define BUNDLE_SHORTER 4u                  /* times, after a refusal */
-
-/* The budget of a second. A write without an answer has those after it remembered for some five. */
-#define BUDGET_BYTES_MAX   (ANSWERS_BYTES_MAX / 8)
-#define BUDGET_MEMORY_PART 32u /* of --max-memory */
+#define BUDGET_PART    8u                  /* of the room for answers: all nodes together, in one round */
 
 /* ---- parts -------------------------------------------------------------------------------------------- */
 
@@ -113,21 +110,16 @@ static bool bundle_reads_value(const struct resp_ask *a)
     return !bundle_writes(a) && !a->ask.call.request.keys_only;
 }
 
-static struct bundle_budget *bundle_budget(struct door *d)
-{
-    struct bundle_budget *budget = &d->resp.bundled;
-    uint64_t second = router_now(d->router) / 1000;
-    budget->found = second == budget->second ? budget->found : 0;
-    budget->second = second;
-    return budget;
-}
-
 static bool bundle_may_read_value(const struct conn *c)
 {
-    const struct bundle_budget *budget = bundle_budget(c->door);
-    size_t bytes = budget->found + budget->expected + TXN_BYTES_MAX;
-    return bytes <= BUDGET_BYTES_MAX && bytes <= c->door->router->config.limits.memory / BUDGET_MEMORY_PART &&
-           !door_holds_much(c);
+    struct router *r = c->door->router;
+    struct bundle_budget *budget = &c->door->resp.bundled;
+    uint64_t room = r->config.limits.memory < ANSWERS_BYTES_MAX ? r->config.limits.memory : ANSWERS_BYTES_MAX;
+    uint64_t most = room / BUDGET_PART / node_map(router_node(r))->node_count;
+    if (budget->found + budget->expected + TXN_BYTES_MAX > most && once_end_round(&r->once)) {
+        budget->found = 0;
+    }
+    return budget->found + budget->expected + TXN_BYTES_MAX <= most && !door_holds_much(c);
 }
 
 bool bundle_begin(struct bundle_row *row, struct resp_ask *first)
@@ -213,9 +205,8 @@ static void bundle_on_reply(struct router_call *call, const struct reply *reply)
     struct bundle *b = CONTAINER(call, struct bundle, call);
     struct conn *c = b->asks[0]->ask.conn;
     if (b->reads_values) {
-        struct bundle_budget *budget = bundle_budget(c->door);
-        budget->expected -= TXN_BYTES_MAX;
-        budget->found += reply->value.len;
+        c->door->resp.bundled.expected -= TXN_BYTES_MAX;
+        c->door->resp.bundled.found += reply->value.len;
     }
     if (bundle_falls_apart(reply->err) && c->stream != NULL) {
         bundle_unpack(b->asks, b->n);

@@ -26,8 +26,7 @@ struct resp_ask;
 /* Bytes of values, of all connections of a node. All-zero: none. */
 struct bundle_budget {
     size_t expected; /* that bundles under way may find */
-    size_t found;    /* in this second */
-    uint64_t second;
+    size_t found;    /* in this round of its writes (once_end_round()) */
 };
 
 /* Commands that could go together, in their order. */

@@ -165,7 +165,8 @@ START_TEST(reads_before_the_first_write_and_behind_the_last_stay_outside)
 {
     repeat(1, "INCR {t}\nGET {t}\nINCR {t}\nINCR {t}\nGET {t}\n");
     hand_in();
-    ck_assert_uint_eq(hear_all(), 0);
+    hear_all();
+    ck_assert_uint_eq(hall.door->resp.bundled.found, 0);
     ck_assert_str_eq(buf_text(&guest.heard), ":1\r\n$1\r\n1\r\n:2\r\n:3\r\n$1\r\n3\r\n");
 }
 END_TEST
@@ -200,7 +201,6 @@ START_TEST(clients_that_read_long_values_between_writes_are_slowed_down_and_serv
 {
     struct guest others[40];
     set_long("{t}long", 30000);
-    hall.door->router->config.limits.memory = 128u << 20;
     repeat(30, "DEL {t}a\nSTRLEN {t}long\n");
     for (unsigned i = 0; i < 40; i++) {
         guest_call(&others[i], &hall);
@@ -208,7 +208,7 @@ START_TEST(clients_that_read_long_values_between_writes_are_slowed_down_and_serv
     }
     size_t most = hear_all();
     ck_assert_uint_ge(most, 2 * TXN_BYTES_MAX);
-    ck_assert_uint_le(most, 4 * TXN_BYTES_MAX);
+    ck_assert_uint_le(most, ANSWERS_BYTES_MAX / 8 / 3);
     for (unsigned i = 0; i < 40; i++) {
         ck_assert_uint_eq(others[i].heard.len, 30 * strlen(":0..:30000.."));
         guest_fini(&others[i]);
@@ -216,17 +216,26 @@ START_TEST(clients_that_read_long_values_between_writes_are_slowed_down_and_serv
 }
 END_TEST
 
-START_TEST(what_was_found_counts_until_the_next_second)
+/* What shards remember of a write that came after one without an answer, they cannot forget. */
+START_TEST(what_was_found_counts_while_an_earlier_write_has_no_answer)
 {
+    struct numbered slow = {.number = 0};
+    unsigned bundles[2] = {0};
     set_long("{t}long", 900000);
-    hall.door->router->config.limits.memory = 48u << 20;
-    hall_pass(&hall, 1000 - router_now(hall.door->router) % 1000);
-    for (unsigned i = 0; i < 3; i++) {
+    numbering_begin(hall.door->router->once.present, &slow);
+    for (unsigned i = 0; i < 40; i++) {
+        if (i == 20) {
+            numbering_end(&slow);
+        }
         repeat(1, "DEL {t}a\nDEL {t}a\nSTRLEN {t}long\nDEL {t}a\n");
+        const uint64_t before = last_index();
         hand_in();
-        ck_assert_uint_eq(hear_all(), i == 1 ? 0 : TXN_BYTES_MAX);
-        hall_pass(&hall, i * 1000);
+        hear_all();
+        bundles[i / 20] += last_index() - before == 2; /* else each write had its own entry */
     }
+    ck_assert_uint_gt(bundles[0], 0);
+    ck_assert_uint_le(bundles[0] * 900000, 2 * ANSWERS_BYTES_MAX / 8 / 3);
+    ck_assert_uint_eq(bundles[1], 20);
 }
 END_TEST
 
@@ -329,7 +338,7 @@ Suite *resp_bundle_suite(void)
     tcase_add_loop_test(t, a_command_about_two_tags_waits_for_both, 0, 4);
     tcase_add_test(t, values_that_are_too_long_together_come_in_shorter_bundles);
     tcase_add_test(t, clients_that_read_long_values_between_writes_are_slowed_down_and_served);
-    tcase_add_test(t, what_was_found_counts_until_the_next_second);
+    tcase_add_test(t, what_was_found_counts_while_an_earlier_write_has_no_answer);
     tcase_add_test(t, a_connection_that_holds_much_has_no_more_values_in_bundles);
     tcase_add_test(t, of_a_read_nobody_says_that_its_outcome_is_unknown);
     tcase_add_test(t, a_client_may_go_while_its_bundle_is_under_way);
