@@ -23,13 +23,15 @@ crowd_kb=$((128 * 1024)) # 64 MiB of answers, twice that for how buffers grow
 takes_kb=$((96 * 1024)) # 64 MiB of answers, and what is around 200 connections
 
 # A client that wants nothing but to work; the longest that it ever waited, in ms, is in its file.
+# It is asked to stop, not killed: its last put would live on, and could land upon the first of the next one.
 patience=2s
 work_on() {
     local i longest=0
     for ((i = 0; ; i++)); do
+        [[ ! -e $DIR/enough ]] || return 0
         timed ctl -t "$patience" put "work" "$i" >/dev/null || exit 1
         ((TOOK <= longest)) || longest=$TOOK
-        [[ $(ctl -t "$patience" get "work") == "$i" ]] || exit 1
+        [[ $(ctl -t "$patience" get "work") == "$i" ]] || fail "the honest client did not get the $i that it had put"
         echo "$((i + 1)) $longest" >"$DIR/work.new"
         mv "$DIR/work.new" "$DIR/work" # whole at every moment
     done
@@ -38,8 +40,8 @@ work_on() {
 # Run an abuse; the node's memory may grow by at most so much meanwhile, and the honest client is served.
 abuse() { # KB MODE PORT N SECONDS HEX
     local before after grown worker longest rounds
-    rm -f "$DIR/work"
-    work_on 2>/dev/null &
+    rm -f "$DIR/work" "$DIR/enough"
+    work_on &
     worker=$!
     OTHERS+=("$worker")
     wait_until 10 "the honest client" test -s "$DIR/work"
@@ -47,9 +49,8 @@ abuse() { # KB MODE PORT N SECONDS HEX
     before=$(memory_peak n1)
     ABUSE=$("$BIN/abuse" "${@:2}") || fail "abuse ${*:2}: $ABUSE"
     after=$(memory_peak n1)
-    kill -0 "$worker" 2>/dev/null || fail "a client that did nothing wrong was not served"
-    kill "$worker"
-    wait "$worker" 2>/dev/null || true
+    touch "$DIR/enough"
+    wait "$worker" || fail "a client that did nothing wrong was not served"
     nodes_are_alive
     grown=$((after - before))
     read -r rounds longest <"$DIR/work"
