@@ -108,6 +108,29 @@ void pass_ms(struct world *w, uint64_t ms)
     }
 }
 
+void cut_link(struct world *w, uint32_t a, uint32_t b, bool is_cut)
+{
+    net_sim_cut(w->net, a, b, is_cut);
+    net_sim_cut(w->net, b, a, is_cut);
+}
+
+void cut_off(struct world *w, uint32_t node, bool is_cut)
+{
+    for (uint32_t other = 1; other <= w->node_count; other++) {
+        if (other != node) {
+            cut_link(w, node, other, is_cut);
+        }
+    }
+}
+
+uint64_t index_of(struct world *w, const char *key)
+{
+    const struct request q = get(key, READ_LINEARIZABLE);
+    struct asked a;
+    ask(w, 1, &q, &a);
+    return a.reply.index;
+}
+
 struct request put(const char *key, const char *value)
 {
     return (struct request){

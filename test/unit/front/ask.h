@@ -35,6 +35,13 @@ struct world *running_large(uint32_t nodes, uint32_t shards);
 /* Let time pass. */
 void pass_ms(struct world *w, uint64_t ms);
 
+/* Two nodes lose sight of each other, or one of all others; or they find each other again. */
+void cut_link(struct world *w, uint32_t a, uint32_t b, bool is_cut);
+void cut_off(struct world *w, uint32_t node, bool is_cut);
+
+/* The last entry in the log of that key's shard, as node 1 hears it. */
+uint64_t index_of(struct world *w, const char *key);
+
 struct request put(const char *key, const char *value);
 struct request get(const char *key, enum consistency consistency);
 

@@ -18,16 +18,6 @@ static uint32_t follower_of(struct world *w, uint32_t shard)
     return world_leader(w, shard) == 1 ? 2 : 1;
 }
 
-static void cut_off(struct world *w, uint32_t node, bool cut)
-{
-    for (uint32_t other = 1; other <= w->node_count; other++) {
-        if (other != node) {
-            net_sim_cut(w->net, node, other, cut);
-            net_sim_cut(w->net, other, node, cut);
-        }
-    }
-}
-
 static uint64_t questions(struct world *w, uint32_t from)
 {
     uint64_t n = 0;

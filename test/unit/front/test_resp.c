@@ -348,27 +348,18 @@ START_TEST(a_long_row_is_answered_as_one_after_the_other)
 }
 END_TEST
 
-/* The last entry of the log of its shard. */
-static uint64_t index_of(const char *key)
-{
-    const struct request q = get(key, READ_LINEARIZABLE);
-    struct asked a;
-    ask(hall.world, 1, &q, &a);
-    return a.reply.index;
-}
-
 START_TEST(a_row_of_plain_writes_to_one_key_shares_log_entries)
 {
     struct buf row = {0}; /* sent at once: what trickles in has as many entries as commits fit between */
     ASK("SET k 1");
-    uint64_t before = index_of("k");
+    uint64_t before = index_of(hall.world, "k");
     for (size_t i = 0; i < 25; i++) {
         buf_put_text(&row, "SET k 1\r\nINCR k\r\nEXPIRE k 100\r\nDEL k\r\n");
     }
     guest_send(&guest, buf_slice(&row));
     buf_fini(&row);
     guest_hear(&guest);
-    ck_assert_uint_le(index_of("k"), before + 3);
+    ck_assert_uint_le(index_of(hall.world, "k"), before + 3);
 }
 END_TEST
 

@@ -63,15 +63,6 @@ static unsigned times_heard(const char *text)
     return n;
 }
 
-/* The last entry in the log of the shard of {t}. */
-static uint64_t last_index(void)
-{
-    const struct request q = get("{t}", READ_LINEARIZABLE);
-    struct asked a;
-    ask(hall.world, 1, &q, &a);
-    return a.reply.index;
-}
-
 static void set_long(const char *key, size_t bytes)
 {
     struct buf value = {0};
@@ -125,14 +116,14 @@ START_TEST(each_is_answered_as_if_the_client_had_waited_for_the_one_before_it)
         hear_all();
         buf_put(&alone, buf_slice(&guest.heard));
     }
-    const uint64_t before = last_index();
+    const uint64_t before = index_of(hall.world, "{t}");
     for (unsigned i = 0; i < 500; i++) {
         put_form(&at_once, 't');
     }
     hand_in();
     hear_all();
     ck_assert_str_eq(buf_text(&guest.heard), buf_text(&alone));
-    ck_assert_uint_lt(last_index() - before, 150); /* of some 370 writes */
+    ck_assert_uint_lt(index_of(hall.world, "{t}") - before, 150); /* of some 370 writes */
     buf_fini(&alone);
 }
 END_TEST
@@ -151,13 +142,13 @@ static const struct {
 
 START_TEST(they_share_log_entries)
 {
-    const uint64_t before = last_index();
+    const uint64_t before = index_of(hall.world, "{t}");
     repeat(1, "PING\n");
     repeat(100, rows[_i].said);
     hand_in();
     hear_all();
     ck_assert_uint_eq(times_heard("\n-"), 0);
-    ck_assert_uint_le(last_index() - before, rows[_i].entries);
+    ck_assert_uint_le(index_of(hall.world, "{t}") - before, rows[_i].entries);
 }
 END_TEST
 
@@ -186,13 +177,13 @@ END_TEST
 START_TEST(values_that_are_too_long_together_come_in_shorter_bundles)
 {
     set_long("{t}long", 20000);
-    const uint64_t before = last_index();
+    const uint64_t before = index_of(hall.world, "{t}");
     repeat(200, "INCR {t}n\nGET {t}long\n");
     hand_in();
     hear_all();
     ck_assert_uint_eq(times_heard("$20000\r\n"), 200);
     ck_assert_uint_eq(times_heard(":200\r\n"), 1);
-    ck_assert_uint_lt(last_index() - before, 20);
+    ck_assert_uint_lt(index_of(hall.world, "{t}") - before, 20);
 }
 END_TEST
 
@@ -228,10 +219,10 @@ START_TEST(what_was_found_counts_while_an_earlier_write_has_no_answer)
             numbering_end(&slow);
         }
         repeat(1, "DEL {t}a\nDEL {t}a\nSTRLEN {t}long\nDEL {t}a\n");
-        const uint64_t before = last_index();
+        const uint64_t before = index_of(hall.world, "{t}");
         hand_in();
         hear_all();
-        bundles[i / 20] += last_index() - before == 2; /* else each write had its own entry */
+        bundles[i / 20] += index_of(hall.world, "{t}") - before == 2; /* else each write had its own entry */
     }
     ck_assert_uint_gt(bundles[0], 0);
     ck_assert_uint_le(bundles[0] * 900000, 2 * ANSWERS_BYTES_MAX / 8 / 3);
@@ -259,15 +250,7 @@ END_TEST
 
 /* ---- faults ------------------------------------------------------------------------------------------- */
 
-static void cut_off(void)
-{
-    for (uint32_t other = 2; other <= 3; other++) {
-        net_sim_cut(hall.world->net, 1, other, true);
-        net_sim_cut(hall.world->net, other, 1, true);
-    }
-}
-
-/* Let time pass until the router has a bundle that it has not looked at. */
+/* The test answers the first command: now the router has a bundle that it has not looked at. */
 static struct router_call *next_bundle(void)
 {
     struct link *fresh = &hall.door->router->fresh;
@@ -304,7 +287,7 @@ END_TEST
 START_TEST(without_a_quorum_they_fail_together)
 {
     guest_ask(&guest, "SET {t}a 1");
-    cut_off();
+    cut_off(hall.world, 1, true);
     const uint64_t begin = hall.world->now_ms;
     repeat(50, "MSET {t}a 2 {t}b 2\nGET {t}a\n");
     hand_in();
@@ -318,7 +301,7 @@ START_TEST(stale_reads_between_them_need_no_quorum)
 {
     guest_ask(&guest, "SET {t}a 1");
     hall_pass(&hall, 500);
-    cut_off();
+    cut_off(hall.world, 1, true);
     repeat(1, "READONLY\nDEL {t}b\nDEL {t}b\nGET {t}a\nDEL {t}b\n");
     hand_in();
     hear_all();

@@ -26,13 +26,6 @@ static void counter_add(struct counter *c, struct world *w, uint32_t node)
     router_submit(w->hosts[node].router, &a->call);
 }
 
-/* Node 1 loses the other from its sight, or finds it again. */
-static void cut(struct world *w, uint32_t other, bool is_cut)
-{
-    net_sim_cut(w->net, 1, other, is_cut);
-    net_sim_cut(w->net, other, 1, is_cut);
-}
-
 /* Every number that was read, in the order of asking. */
 static void check_never_back(struct buf *heard)
 {
@@ -59,12 +52,12 @@ START_TEST(of_reads_sent_at_once_none_is_older_than_one_before_it)
         counter_add(counter, w, 2 + ms / 4 % (NODES - 1));
         guest_command(&guest, rng_below(&rng, 4) == 0 ? "MGET k" : "GET k");
         if (ms % 400 == 0) {
-            cut(w, 2 + (uint32_t)rng_below(&rng, NODES - 1), rng_below(&rng, 2) == 0);
+            cut_link(w, 1, 2 + (uint32_t)rng_below(&rng, NODES - 1), rng_below(&rng, 2) == 0);
         }
         hall_pass(&hall, 4);
     }
     for (uint32_t other = 2; other <= NODES; other++) {
-        cut(w, other, false);
+        cut_link(w, 1, other, false);
     }
     hall_pass(&hall, 10000);
     check_never_back(&guest.heard);

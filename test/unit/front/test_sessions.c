@@ -52,21 +52,6 @@ static struct token token_of(const struct someone *r)
     return t;
 }
 
-static void cut(struct world *w, uint32_t a, uint32_t b, bool on)
-{
-    net_sim_cut(w->net, a, b, on);
-    net_sim_cut(w->net, b, a, on);
-}
-
-static void cut_off(struct world *w, uint32_t node, bool on)
-{
-    for (uint32_t other = 1; other <= w->node_count; other++) {
-        if (other != node) {
-            cut(w, node, other, on);
-        }
-    }
-}
-
 /* A key of each shard. */
 static const char *key_of(struct world *w, uint32_t shard)
 {
@@ -144,13 +129,13 @@ START_TEST(a_session_read_waits_for_a_replica_that_lags_a_little)
     uint32_t node = follower_of(r.w, 1);
     reader_put(&r, leader, "k", "old");
     pass_ms(r.w, 500);
-    cut(r.w, leader, node, true);
+    cut_link(r.w, leader, node, true);
     reader_put(&r, leader, "k", "new");
     struct asked late = {.call = {.request = with_token(&r, get("k", READ_SESSION)), .cb = asked_done}};
     router_submit(r.w->hosts[node].router, &late.call);
     pass_ms(r.w, 40);
     ck_assert(!late.done);
-    cut(r.w, leader, node, false);
+    cut_link(r.w, leader, node, false);
     pass_ms(r.w, 40);
     ck_assert(late.done);
     ck_assert_int_eq(late.reply.err, DKV_OK);
@@ -167,7 +152,7 @@ START_TEST(another_node_answers_when_the_replica_here_lags_for_long)
     uint32_t node = follower_of(r.w, 1);
     reader_put(&r, leader, "k", "old");
     pass_ms(r.w, 500);
-    cut(r.w, leader, node, true);
+    cut_link(r.w, leader, node, true);
     pass_ms(r.w, 1000); /* it knows of no leader any more */
     reader_put(&r, leader, "k", "new");
     reader_get(&r, node, "k");
@@ -214,7 +199,7 @@ START_TEST(who_read_the_new_value_never_reads_the_old_one_elsewhere)
     uint32_t behind = follower_of(w.w, 1);
     reader_put(&w, leader, "k", "old");
     pass_ms(w.w, 500);
-    cut(w.w, leader, behind, true);
+    cut_link(w.w, leader, behind, true);
     reader_put(&w, leader, "k", "new");
     reader_get(&r, behind, "k"); /* without a token: whatever is there */
     ck_assert_str_eq(r.a.value, "old");
@@ -240,7 +225,7 @@ START_TEST(an_effect_is_never_seen_before_its_cause_through_other_clients)
     pass_ms(world, 3000); /* every node knows commands that carry tokens */
     reader_put(&author, leader_a, a, "old");
     pass_ms(world, 500);
-    cut(world, leader_a, behind, true);
+    cut_link(world, leader_a, behind, true);
     reader_put(&author, leader_a, a, "new");
     reader_get(&w, leader_a, a); /* another client, which knows nothing of the author */
     ck_assert_str_eq(w.a.value, "new");
