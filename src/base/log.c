@@ -1,7 +1,9 @@
 /* log.c - one line per event, handed to the kernel whole so that lines of threads and processes do not mix.
  *
- * What can go wrong: nobody reads stderr. One line waits for LOG_WAIT_MS; from then on lines are counted and
- * dropped until there is room, for a node must not stand still with its log collector. */
+ * What can go wrong: stderr is a pipe that nobody reads, or a file on a disk that stands still. No call tells
+ * beforehand that a file will make its writer wait, and a node that is silent for a second is taken for dead:
+ * hence a thread. When its queue is full one line waits for LOG_WAIT_MS, which is enough for a writer that
+ * only lacked a processor; from then on lines are counted and dropped until there is room. */
 #include "base/log.h"
 
 #include "base/log_json.h"
@@ -9,6 +11,8 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -17,7 +21,10 @@
 
 #define LOG_MESSAGE_MAX 1024
 #define LOG_PREFIX_MAX  64 /* the time and the level */
+#define LOG_LINE_MAX    (LOG_PREFIX_MAX + LOG_JSON_BYTES(LOG_MESSAGE_MAX) + 2)
+#define LOG_BATCH_BYTES (256u << 10) /* some 2,000 lines: two for each of 1,024 shards */
 #define LOG_WAIT_MS     100
+#define LOG_FLUSH_MS    2000
 
 static atomic_ulong log_dropped;
 static atomic_bool log_is_torn; /* the last line has no end */
@@ -114,43 +121,176 @@ static size_t log_put_event(enum log_form form, const char *text, size_t len, ch
     return len;
 }
 
-/* Can something be written without waiting long? */
-static bool log_has_room(void)
-{
-    struct pollfd p = {.fd = STDERR_FILENO, .events = POLLOUT};
-    int wait_ms = atomic_load(&log_dropped) > 0 ? 0 : LOG_WAIT_MS;
-    return poll(&p, 1, wait_ms) > 0;
-}
-
-/* False: not all was taken. A terminal or a full disk may take a part; the next line ends that first. */
-static bool log_write(enum log_level level, const char *text, size_t len)
+/* The whole line, with its end. Returns its length. */
+static size_t log_put_line(enum log_level level, const char *text, size_t len, char line[LOG_LINE_MAX])
 {
     enum log_form form = (enum log_form)atomic_load_explicit(&log_form_now, memory_order_relaxed);
-    char line[1 + LOG_PREFIX_MAX + LOG_JSON_BYTES(LOG_MESSAGE_MAX) + 2];
-    line[0] = '\n';
-    size_t n = 1 + log_put_prefix(form, level, line + 1);
+    size_t n = log_put_prefix(form, level, line);
     n += log_put_event(form, text, len, line + n);
-    line[n++] = '\n';
-    size_t done = atomic_load(&log_is_torn) ? 0 : 1;
-    while (done < n && log_has_room()) {
-        ssize_t written = write(STDERR_FILENO, line + done, n - done);
-        if (written <= 0) {
-            break;
+    line[n] = '\n';
+    return n + 1;
+}
+
+/* ---- standard error ----------------------------------------------------------------------------------- */
+
+/* Blocks. False: not all was taken, as on a full disk. */
+static bool log_write(const char *bytes, size_t n)
+{
+    size_t done = 0;
+    while (done < n) {
+        ssize_t written = write(STDERR_FILENO, bytes + done, n - done);
+        if (written > 0) {
+            done += (size_t)written;
+            atomic_store(&log_is_torn, bytes[done - 1] != '\n');
+        } else if (written < 0 && (errno == EAGAIN || errno == EINTR)) {
+            (void)poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, -1);
+        } else {
+            return false;
         }
-        done += (size_t)written;
-        atomic_store(&log_is_torn, line[done - 1] != '\n');
     }
-    return done == n;
+    return true;
+}
+
+/* A line that was cut is ended first. */
+static bool log_write_line(const char *line, size_t n)
+{
+    return (!atomic_load(&log_is_torn) || log_write("\n", 1)) && log_write(line, n);
 }
 
 static void log_tell_dropped(void)
 {
     char text[64];
+    char line[LOG_LINE_MAX];
     unsigned long dropped = atomic_exchange(&log_dropped, 0);
+    if (dropped == 0) {
+        return;
+    }
     size_t len = (size_t)snprintf(text, sizeof text, "event=log_dropped lines=%lu", dropped);
-    if (dropped > 0 && !log_write(LOG_WARN, text, len)) {
+    if (!log_write_line(line, log_put_line(LOG_WARN, text, len, line))) {
         atomic_fetch_add(&log_dropped, dropped);
     }
+}
+
+static void log_emit(const char *line, size_t n)
+{
+    log_tell_dropped();
+    if (!log_write_line(line, n)) {
+        atomic_fetch_add(&log_dropped, 1);
+    }
+}
+
+/* ---- the writer --------------------------------------------------------------------------------------- */
+
+struct log_batch {
+    size_t len;
+    unsigned long dropped; /* lines that came behind these, and found no room */
+    char lines[LOG_BATCH_BYTES];
+};
+
+static struct log_batch log_batches[2];
+
+/* One batch is filled while the writer has the other. */
+static struct {
+    atomic_bool has_writer;
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    struct log_batch *filled;
+    bool is_writing;
+} log_queue = {.lock = PTHREAD_MUTEX_INITIALIZER, .filled = log_batches};
+
+static struct log_batch *log_take_batch(void)
+{
+    pthread_mutex_lock(&log_queue.lock);
+    log_queue.is_writing = false;
+    while (log_queue.filled->len == 0) {
+        pthread_cond_broadcast(&log_queue.changed);
+        pthread_cond_wait(&log_queue.changed, &log_queue.lock);
+    }
+    struct log_batch *taken = log_queue.filled;
+    log_queue.filled = &log_batches[taken == log_batches];
+    log_queue.is_writing = true;
+    pthread_cond_broadcast(&log_queue.changed);
+    pthread_mutex_unlock(&log_queue.lock);
+    return taken;
+}
+
+static void *log_writer(void *unused)
+{
+    for (;;) {
+        struct log_batch *b = log_take_batch();
+        for (struct slice rest = slice_of(b->lines, b->len); rest.len > 0;) {
+            struct slice line;
+            slice_cut(&rest, '\n', &line);
+            log_emit((const char *)line.data, line.len + 1);
+        }
+        atomic_fetch_add(&log_dropped, b->dropped);
+        log_tell_dropped();
+        b->len = 0;
+        b->dropped = 0;
+    }
+    return unused;
+}
+
+void log_start_writer(void)
+{
+    pthread_condattr_t monotonic;
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&log_queue.changed, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+
+    sigset_t all;
+    sigset_t before;
+    pthread_t writer;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before); /* it inherits that: signals are for others */
+    atomic_store(&log_queue.has_writer, pthread_create(&writer, NULL, log_writer, NULL) == 0);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+/* With the lock: until the queue is so, or for so long. */
+static void log_await(bool (*is_so)(void), long ms)
+{
+    struct timespec until = {0};
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    long ns = until.tv_nsec + ms % 1000 * 1000000;
+    until = (struct timespec){until.tv_sec + ms / 1000 + ns / 1000000000, ns % 1000000000};
+    while (!is_so() && pthread_cond_timedwait(&log_queue.changed, &log_queue.lock, &until) == 0) {
+    }
+}
+
+static bool log_has_room(void)
+{
+    return log_queue.filled->len + LOG_LINE_MAX <= LOG_BATCH_BYTES;
+}
+
+static void log_enqueue(const char *line, size_t n)
+{
+    pthread_mutex_lock(&log_queue.lock);
+    if (!log_has_room() && log_queue.filled->dropped == 0) {
+        log_await(log_has_room, LOG_WAIT_MS);
+    }
+    struct log_batch *b = log_queue.filled;
+    if (log_has_room()) {
+        memcpy(b->lines + b->len, line, n);
+        b->len += n;
+        pthread_cond_broadcast(&log_queue.changed);
+    } else {
+        b->dropped++;
+    }
+    pthread_mutex_unlock(&log_queue.lock);
+}
+
+static bool log_is_written(void)
+{
+    return log_queue.filled->len == 0 && !log_queue.is_writing;
+}
+
+void log_flush(void)
+{
+    pthread_mutex_lock(&log_queue.lock);
+    log_await(log_is_written, LOG_FLUSH_MS);
+    pthread_mutex_unlock(&log_queue.lock);
 }
 
 void log_line(enum log_level level, const char *format, ...)
@@ -160,17 +300,18 @@ void log_line(enum log_level level, const char *format, ...)
     }
     int saved_errno = errno;
     char text[LOG_MESSAGE_MAX + 1];
+    char line[LOG_LINE_MAX];
     va_list args;
     va_start(args, format);
     int len = vsnprintf(text, sizeof text, format, args);
     va_end(args);
     ensure(len >= 0);
 
-    if (atomic_load(&log_dropped) > 0 && log_has_room()) {
-        log_tell_dropped();
-    }
-    if (!log_write(level, text, len > LOG_MESSAGE_MAX ? LOG_MESSAGE_MAX : (size_t)len)) {
-        atomic_fetch_add(&log_dropped, 1);
+    size_t n = log_put_line(level, text, len > LOG_MESSAGE_MAX ? LOG_MESSAGE_MAX : (size_t)len, line);
+    if (atomic_load(&log_queue.has_writer)) {
+        log_enqueue(line, n);
+    } else {
+        log_emit(line, n);
     }
     errno = saved_errno;
 }

@@ -23,9 +23,15 @@ bool log_is_on(enum log_level level);
 void log_set_form(enum log_form form);
 dkv_err log_parse_form(struct slice s, enum log_form *out) MUST_CHECK; /* text json */
 
-/* format begins with "event=..."; no newline. At most 1,024 bytes are kept. One write(2) per line;
- * while stderr takes nothing, lines are dropped, and event=log_dropped says afterwards how many. */
+/* format begins with "event=..."; no newline. At most 1,024 bytes are kept. One write(2) per line. Of lines
+ * that stderr did not take, event=log_dropped says afterwards how many. */
 void log_line(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* From now on a thread writes the lines, so that nobody waits for stderr; if none can be made, all stays as
+ * it was. Once, in a process that does not fork. Whoever ends the process calls log_flush() first, which
+ * waits until all lines are written, two seconds at most. */
+void log_start_writer(void);
+void log_flush(void);
 
 /* For what may come very often: true once a second at most. *last_ms is when it was; 0: never yet. */
 static inline bool log_is_due(uint64_t *last_ms, uint64_t now_ms)

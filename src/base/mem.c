@@ -1,6 +1,8 @@
 /* mem.c - the allocator behind its door, with failures on order. */
 #include "base/mem.h"
 
+#include "base/log.h"
+
 #include <malloc.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -57,6 +59,7 @@ static void *mem_checked(void *p)
 {
     if (p == NULL && atomic_load_explicit(&abort_when_out, memory_order_relaxed)) {
         fprintf(stderr, "event=out_of_memory\n");
+        log_flush();
         abort();
     }
     mem_watch_heap(p);

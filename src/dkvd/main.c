@@ -1,5 +1,6 @@
 /* main.c - dkvd, the server: one process is one node. */
 #include "base/buf.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "dkvd/server.h"
 #include "net/net.h"
@@ -44,7 +45,9 @@ int main(int argc, char **argv)
     } else if (main_answer(&options, &text)) {
         code = print_text(&text);
     } else {
+        log_start_writer();
         code = server_run(argc, argv, &options);
+        log_flush();
     }
     buf_fini(&text);
     options_fini(&options);

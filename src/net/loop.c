@@ -132,6 +132,7 @@ static void net_on_no_threads(int number)
     (void)number;
     log_error("event=loop_failed reason=\"cannot make threads: see the limits on tasks (ulimit -u, pids.max) "
               "and on memory (ulimit -v)\"");
+    log_flush();
     _exit(EXIT_FAILURE);
 }
 
@@ -155,17 +156,6 @@ static void net_on_early_signal(int number)
     _exit(128 + number);
 }
 
-/* A terminal says that it has room when that is less than a line, and the write would wait. Opened anew, for
- * the shell shares the flags of the old descriptor. */
-static void net_unblock_terminal(void)
-{
-    int fd = isatty(STDERR_FILENO) ? open("/proc/self/fd/2", O_WRONLY | O_NOCTTY | O_NONBLOCK) : -1;
-    if (fd >= 0) {
-        dup2(fd, STDERR_FILENO);
-        close(fd);
-    }
-}
-
 void net_begin_server(void)
 {
     sigset_t hangup;
@@ -178,7 +168,6 @@ void net_begin_server(void)
         sigaction(SIGTERM, &end, NULL);
         sigaction(SIGINT, &end, NULL);
     }
-    net_unblock_terminal();
 }
 
 struct net *net_new(void)

@@ -90,7 +90,7 @@ done
 # Many that do not read: each alone is within its bounds, and all would take 1.6 GB.
 patience=10s
 abuse $crowd_kb hoard "$client" 200 4 "$(for _ in {1..20}; do hex 'GET large\r\n'; done)"
-grep -q 'event=client_evicted' "$DIR/n1.log" || fail "the log does not say that clients were closed"
+expect_logged n1 event=client_evicted
 patience=2s
 
 for hex in "$bin32" "$array32" "$map32" ddffffffff c6ffffffff; do

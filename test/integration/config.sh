@@ -81,8 +81,7 @@ DKVD_MAX_VALU=1M node_start n1 --config "$conf"
 cluster_wait_ready
 cluster_find_keys
 log=$DIR/n1.log
-logged() { grep -qF -- "$1" "$log"; }
-logged 'DKVD_MAX_VALU: unknown variable; did you mean DKVD_MAX_VALUE?' || fail "an unknown variable is not warned of"
+expect_logged n1 'DKVD_MAX_VALU: unknown variable; did you mean DKVD_MAX_VALUE?'
 bytes() { head -c "$1" /dev/zero | tr '\0' v; }
 put_bytes() { ctl put "$1" - < <(bytes "$2"); } # KEY N
 expect_out OK put_bytes k 65536
@@ -102,11 +101,11 @@ more_than() { (($(grep -cF -- "$2" "$log" || true) > $1)); }
 say "SIGHUP changes limits and log level, and says what needs a restart"
 settings 'max-value = 128K' 'max-memory = 1M' 'log-level = debug' 'vnodes = 7'
 reload 'event=reloaded max-memory=1M max-key=4K max-value=128K log-level=debug'
-wait_until 10 "the warning" logged 'event=reload_ignored settings=vnodes reason="they change with a restart only"'
+expect_logged n1 'event=reload_ignored settings=vnodes reason="they change with a restart only"'
 expect_out OK put_bytes k 131072
 expect_out OK ctl put elevenbytes v
 
-logged 'event=memory_small max_memory=1048576' || fail "the log does not warn of a limit that is so small"
+expect_logged n1 'event=memory_small max_memory=1048576'
 
 say "over --max-memory puts are refused with 8, reads and deletes served, until there is room"
 fill() { local i; for ((i = 0; i < 20; i++)); do put_bytes "m$i" 100000 || return; done; }
@@ -145,7 +144,7 @@ exec {fd}<>"/dev/tcp/127.0.0.1/$(client_port n1)"
 descriptors+=("$fd")
 read -r -t 10 -u "$fd" && fail "the 51st connection got an answer"
 (($? <= 128)) || fail "the 51st connection is still open after 10 seconds"
-logged 'event=conns_limit conns=50 max_conns=50' || fail "the log does not say that connections are turned away"
+expect_logged n1 'event=conns_limit conns=50 max_conns=50'
 for fd in "${descriptors[@]}"; do
     exec {fd}>&-
 done
@@ -161,8 +160,8 @@ say "a start on a public address is warned of, each time"
 for _ in 1 2; do
     : >"$log"
     node_start n1 --insecure --client "0.0.0.0:$(client_port n1)"
-    wait_until 10 "the warning" logged 'event=insecure reason="whoever reaches these ports can read and write all data"'
-    wait_until 10 "the other warning" logged "event=advertise reason=\"clients are told 0.0.0.0:$(client_port n1),"
+    expect_logged n1 'event=insecure reason="whoever reaches these ports can read and write all data"'
+    expect_logged n1 "event=advertise reason=\"clients are told 0.0.0.0:$(client_port n1),"
     cluster_wait_ready
     node_stop n1
 done

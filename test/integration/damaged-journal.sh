@@ -171,16 +171,15 @@ for damage in 44 $((all - durable - 8)); do # in the header and near the end of 
     : >"$DIR/n1.log"
     "$BIN/flips" turn "$(seg "$segment")" $((8 * (durable + damage)))
     starts_and_serves
-    grep -q "event=journal_tail_cut file=$(basename "$(seg "$segment")") offset=$durable" "$DIR/n1.log" ||
-        fail "the tail at $durable was not cut: $(grep tail "$DIR/n1.log")"
+    expect_logged n1 "event=journal_tail_cut file=$(basename "$(seg "$segment")") offset=$durable"
     expect_out alive ctl get late
     expect_out OK ctl put late again
     node_stop n1
     : >"$DIR/n1.log"
     starts_and_serves # what was cut stays away
     expect_out again ctl get late
-    ! grep -q event=journal_tail_cut "$DIR/n1.log" || fail "a tail was cut again"
     node_stop n1
+    ! grep -q event=journal_tail_cut "$DIR/n1.log" || fail "a tail was cut again"
     rm -rf "$DIR/n1"
 done
 say "a tail of $((all - durable)) bytes that was never called durable: cut with a warning, all before it is there"

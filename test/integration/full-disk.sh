@@ -36,7 +36,7 @@ for ((i = 0; i < 20; i++)); do
     ctl bench --clients 4 --seconds 1 --value-size 50000 --keys 50 >/dev/null || fail "the others do not take writes"
     ! grep -q event=journal_crowded "$DIR/n1.log" || break
 done
-grep -q event=journal_crowded "$DIR/n1.log" || fail "there was still room in n1"
+expect_logged n1 event=journal_crowded
 every_put_is_ok "without n1"
 nodes_are_alive
 disk_free n1

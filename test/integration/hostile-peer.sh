@@ -71,7 +71,7 @@ for shard in "${!KEY_OF[@]}"; do # of shards that n3 led the leader may have cha
     is=$(awk -v s="$shard" '$1 == s { print $2 }' <<<"$after")
     [[ $was == n3 || $was == "$is" ]] || fail "shard $shard went from $was to $is"
 done
-grep -q 'event=peer_bad_input' "$DIR/n1.log" || fail "nothing of it is in the log"
+expect_logged n1 event=peer_bad_input
 lines=$(grep -c 'event=peer_bad_input' "$DIR/n1.log")
 ((lines <= 60)) || fail "$lines lines of log about bad input"
 expect_out meanwhile ctl get "$key"

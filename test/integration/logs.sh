@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # The log of a real node: single requests when asked for, slow ones, text or JSON, changed while it runs; whatever clients
-# send stays inside its quotes, and no value is ever in it.
+# send stays inside its quotes, and no value is ever in it. The node waits for no line.
 source "$(dirname "$0")/../lib/cluster.sh"
+source "$(dirname "$0")/../lib/disk.sh"
 NODES=1 REPLICAS=1
 SHARDS=2
 cluster_init "$@"
@@ -22,6 +23,7 @@ expect_out OK ctl put "$nasty" secret-value
 expect 3 ctl get "missing$nasty"
 curl -sf -X PUT "http://$(http_of n1)/v1/kv/a%22%0Aevent%3Dfatal" --data-binary secret-value >/dev/null ||
     fail "no answer to a PUT"
+expect_logged n1 '"proto":"http"' # the last of them
 grep -F '"event":"request","op":"put","outcome":"ok","ms":' "$log" | grep -qF "\"proto\":\"native\",\"shard\":" ||
     fail "no line for the put"
 grep -qF "\"key\":\"$shown\"}" "$log" || fail "its key is not there, or looks otherwise"
@@ -62,3 +64,18 @@ settings 'log-format = xml'
 reload 'event=reload_failed reason="'
 settings 'log-format = json' 'slow-op = 0s'
 reload '"event":"reloaded","log-format":"json","slow-op":0'
+
+say "the disk with the log stands still: the node does not, and the lines come later"
+if command -v strace >/dev/null; then
+    settings 'log-requests = true'
+    reload 'event=reloaded log-format=text log-requests=true'
+    disk_inject n1 write delay_enter=600s "$log"
+    expect_out OK ctl put first written
+    expect_out OK ctl put second written
+    ! grep -F 'key="first"' "$log" || fail "the log did not stand still: this shows nothing"
+    disk_let_go
+    expect_logged n1 'key="first"'
+    expect_logged n1 'key="second"'
+else
+    say "NOT SHOWN: needs strace"
+fi

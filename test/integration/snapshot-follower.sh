@@ -37,7 +37,7 @@ for shard in "${!KEY_OF[@]}"; do
     wait_until 60 "n3 to serve shard $shard itself" serves_itself n3 "${KEY_OF[$shard]}"
     expect_out "while n3 was away" ctl_at n3 get "${KEY_OF[$shard]}"
 done
-(($(count n3 snapshot_installed) > 0)) || fail "n3 came back without a snapshot"
+expect_logged n3 event=snapshot_installed
 say "after $round rounds n3 came back by $(count n3 snapshot_installed) snapshots"
 ctl_at n3 -t 60s scan key- >"$DIR/scanned" || fail "cannot scan at n3"
 cmp "$DIR/values" "$DIR/scanned" || fail "n3 has other values than were written"

@@ -411,6 +411,11 @@ expect_out() { # TEXT COMMAND...
     [[ $OUT == "$want" ]] || fail "$(without_path "$@"): printed '$OUT' instead of '$want'"
 }
 
+# A line comes a moment after what it tells of: a thread of its own writes the log.
+expect_logged() { # NAME TEXT
+    wait_until 10 "the log of $1 to say $2" grep -qF -- "$2" "$DIR/$1.log"
+}
+
 # A put to every shard.
 every_put_is_ok() { # WHAT
     local shard

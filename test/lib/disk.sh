@@ -7,8 +7,9 @@
 #   disk_cut_power         what was not synced is gone, at all nodes at once, and so are their processes; then the disks are
 #                          there again
 #   disk_rot NAME FILE     the first block of a file that was synced becomes zeroes on the disk; not in the kernel's cache
-#   disk_inject NAME CALLS FAULT
-#                          from now on system calls of a node that runs do what FAULT says: error=EIO, as in strace(1)
+#   disk_inject NAME CALLS FAULT [FILE]
+#                          from now on system calls of a node that runs do what FAULT says: error=EIO, as in strace(1);
+#                          all of them, or those for that file
 #   disk_slow NAME MS      each sync takes so much longer
 #   disk_let_go            no call is meddled with any more
 # shellcheck shell=bash disable=SC2034,SC2154  # variables of cluster.sh, and for the scripts that source this
@@ -84,9 +85,9 @@ disk_rot() { # NAME FILE
     dd if=/dev/zero of="$DIR/$1.image" bs="$bytes" seek="$block" count=1 conv=notrunc status=none
 }
 
-disk_inject() { # NAME CALLS FAULT
+disk_inject() { # NAME CALLS FAULT [FILE]
     : >"$DIR/strace.$1" # here: in the background it may come too late, and the last one's word be taken for this one's
-    strace -f -p "${PIDS[$1]}" -o /dev/null -e trace="$2" -e inject="$2:$3" 2>"$DIR/strace.$1" &
+    strace -f -p "${PIDS[$1]}" -o /dev/null -e trace="$2" -e inject="$2:$3" ${4:+-P "$4"} 2>"$DIR/strace.$1" &
     DISK_TRACERS+=("$!")
     OTHERS+=("$!")
     wait_until 10 "strace to attach to $1" grep -q attached "$DIR/strace.$1"

@@ -5,6 +5,7 @@
 #include "lib/caught.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -140,28 +141,66 @@ START_TEST(a_closed_stderr_is_ignored_and_errno_kept)
 }
 END_TEST
 
-START_TEST(lines_that_nobody_reads_are_counted_and_hold_nobody_up)
+/* Standard error becomes a pipe with these flags. Returns its other end. */
+static FILE *pipe_for_stderr(int flags)
 {
-    enum { LINES = 10000 };
-    static char caught[LINES * 64];
     int ends[2];
     ck_assert_int_eq(pipe(ends), 0);
+    ck_assert_int_eq(fcntl(ends[1], F_SETFL, flags), 0);
     ck_assert_int_eq(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
-    for (int i = 0; i < LINES; i++) {
+    FILE *in = fdopen(ends[0], "r");
+    ck_assert_ptr_nonnull(in);
+    return in;
+}
+
+START_TEST(lines_that_nobody_reads_are_counted_and_hold_nobody_up)
+{
+    enum { LINES = 40000 };
+    FILE *in = pipe_for_stderr(_i == 0 ? 0 : O_NONBLOCK);
+    log_start_writer();
+    for (unsigned i = 0; i < LINES; i++) {
+        log_info("event=one n=%u", i);
+    }
+    char line[128];
+    unsigned gaps = 0;
+    for (unsigned next = 0, n; next < LINES;) { /* each gap is told where it is */
+        bool read = fgets(line, sizeof line, in) != NULL;
+        if (read && sscanf(line, "%*s warn event=log_dropped lines=%u", &n) == 1) {
+            next += n;
+            gaps++;
+        } else if (!read || sscanf(line, "%*s info event=one n=%u", &n) != 1 || n != next++) {
+            ck_abort_msg("near line %u: %s", next, line);
+        }
+    }
+    ck_assert_uint_gt(gaps, 0);
+    log_info("event=again");
+    ck_assert_ptr_nonnull(fgets(line, sizeof line, in));
+    ck_assert_ptr_nonnull(strstr(line, "info event=again\n"));
+    fclose(in);
+}
+END_TEST
+
+START_TEST(a_flush_waits_for_all_lines)
+{
+    caught_begin();
+    log_start_writer();
+    for (int i = 1; i <= 1000; i++) {
+        log_info("event=one n=%d", i);
+    }
+    log_flush();
+    ck_assert_ptr_nonnull(strstr(caught_text(), "info event=one n=1000\n"));
+}
+END_TEST
+
+START_TEST(a_flush_does_not_wait_for_ever)
+{
+    FILE *in = pipe_for_stderr(0);
+    log_start_writer();
+    for (int i = 0; i < 10000; i++) {
         log_info("event=one");
     }
-    unsigned taken = 0;
-    for (ssize_t n = read(ends[0], caught, sizeof caught); n > 0; n--) { /* all that the pipe holds */
-        taken += caught[n - 1] == '\n';
-    }
-    log_info("event=again");
-    ssize_t n = read(ends[0], caught, sizeof caught - 1);
-    ck_assert_int_gt(n, 0);
-    caught[n] = '\0';
-    char want[64];
-    snprintf(want, sizeof want, "warn event=log_dropped lines=%u\n", LINES - taken);
-    ck_assert_ptr_nonnull(strstr(caught, want));
-    ck_assert_ptr_nonnull(strstr(caught, "info event=again\n"));
+    log_flush();
+    fclose(in);
 }
 END_TEST
 
@@ -207,6 +246,7 @@ Suite *log_suite(void)
 {
     Suite *suite = suite_create("log");
     TCase *cases = tcase_create("log");
+    tcase_set_timeout(cases, 60);
     tcase_add_test(cases, a_line_has_time_level_and_event);
     tcase_add_test(cases, what_is_above_the_level_is_silent);
     tcase_add_test(cases, a_long_line_is_cut_and_still_a_line);
@@ -216,7 +256,9 @@ Suite *log_suite(void)
     tcase_add_test(cases, the_longest_line_has_room_as_json);
     tcase_add_test(cases, forms_are_parsed_strictly);
     tcase_add_test(cases, a_closed_stderr_is_ignored_and_errno_kept);
-    tcase_add_test(cases, lines_that_nobody_reads_are_counted_and_hold_nobody_up);
+    tcase_add_loop_test(cases, lines_that_nobody_reads_are_counted_and_hold_nobody_up, 0, 2);
+    tcase_add_test(cases, a_flush_waits_for_all_lines);
+    tcase_add_test(cases, a_flush_does_not_wait_for_ever);
     tcase_add_test(cases, a_line_that_a_full_file_cut_is_counted_and_ended);
     tcase_add_test(cases, levels_are_parsed_strictly);
     suite_add_tcase(suite, cases);
