@@ -2,7 +2,9 @@
 # One follower that reads nothing, is ten times slower, or late, costs the others little: they go on, no election, bounded
 # memory, and it catches up when it is well again. What it costs in throughput is told here, and measured by
 # scripts/slow-follower; a machine that tests run on is no place to hold anybody to it.
-# Plain: what a sanitizer keeps for itself would hide what a node keeps, so memory is not looked at with one.
+# Alone: the other two need each other, so it is an election, too, if one of them is held up for a second; and a leader
+# whose disk another test makes slow hands over. What a sanitizer keeps for itself would hide what a node keeps, so memory
+# is not looked at with one.
 source "$(dirname "$0")/../lib/cluster.sh"
 source "$(dirname "$0")/../lib/relay.sh"
 cluster_init "$@"
@@ -49,6 +51,8 @@ say "undisturbed: $RATE puts/s, at most $((calm / 1024)) MiB, $((tenth * 10 / 10
 
 links_lost() { cat "$DIR"/n[12].log | grep -c "event=link node=$slow up=0" || true; }
 
+why_elected() { (cd "$DIR" && grep -E 'event=(stalled|disk|leader_|process_died)' n?.log | sort -t : -k 2 | tail -n 20); }
+
 # Undisturbed, then disturbed: RATIO in percent. What else the machine does changes from second to second.
 compare() { # COMMAND...
     local undisturbed
@@ -67,7 +71,8 @@ under() { # WHAT COMMAND...
     ((plain == 0 || $(memory_peak n1 n2) <= calm + may_grow_kb)) ||
         fail "a leader's memory grew from $calm to $(memory_peak n1 n2) KB"
     heal 60
-    [[ $(terms_but "$slow") == "$before" ]] || fail "there was an election: terms were $before and are $(terms_but "$slow")"
+    [[ $(terms_but "$slow") == "$before" ]] ||
+        fail "there was an election: terms were $before and are $(terms_but "$slow"); the nodes say:"$'\n'"$(why_elected)"
 }
 
 heal() { # SECONDS
