@@ -60,6 +60,7 @@ struct server {
     struct http *http;
     struct net_web *web; /* the port of http */
     struct net_timer *timer;
+    uint64_t due_ms; /* when the next turn should begin at the latest */
     struct machine_pace pace;
     struct net_listener *clients;
     struct net_listener *peers;
@@ -123,6 +124,7 @@ static void server_on_fatal(void *ctx, enum fatal code, const char *why)
 {
     const struct server *s = ctx;
     log_error("event=fatal node=%s exit=%d reason=\"%s\"", s->options->name, (int)code, why);
+    log_flush();
     _exit((int)code); /* at once: nothing may be acknowledged any more */
 }
 
@@ -339,11 +341,22 @@ static void server_on_signal(void *ctx, int number)
         server_stop_move(s, STOP_HAND_OVER);
     } else if (now_ms - s->stop_told_ms >= SECOND_SIGNAL_MS) {
         log_warn("event=stopping step=now reason=\"second signal\"");
+        log_flush();
         _exit(EXIT_ERROR);
     }
 }
 
 /* ---- turns -------------------------------------------------------------------------------------------- */
+
+/* The others only see that this node is silent. What they do about it is explained here or nowhere. */
+static void server_note_stall(const struct server *s, uint64_t now_ms)
+{
+    if (now_ms > s->due_ms && now_ms - s->due_ms > s->options->settings.election_ms / 2) {
+        log_warn("event=stalled ms=%llu reason=\"this process was stopped, waited for a processor or for "
+                 "memory, or had too much to do\"",
+                 (unsigned long long)(now_ms - s->due_ms));
+    }
+}
 
 static void server_on_turn(void *ctx)
 {
@@ -351,7 +364,9 @@ static void server_on_turn(void *ctx)
     if (s->stop == STOP_CLOSE) {
         return;
     }
-    machine_keep_pace(&s->pace, net_now_ms(s->net));
+    uint64_t began_ms = net_now_ms(s->net);
+    server_note_stall(s, began_ms);
+    machine_keep_pace(&s->pace, began_ms);
     bool more = true;
     for (int i = 0; more && i < TURN_ROUNDS_MAX; i++) {
         more = router_turn(s->router);
@@ -370,6 +385,7 @@ static void server_on_turn(void *ctx)
     if (s->stop != STOP_NOT) {
         at = deadline_earlier(at, net_now_ms(s->net) + 10);
     }
+    s->due_ms = at > began_ms ? at : began_ms;
     net_timer_set(s->timer, at);
 }
 
@@ -624,8 +640,12 @@ static void server_warn(const struct options *o)
 
 int server_run(int argc, char **argv, struct options *options)
 {
-    struct server s = {
-        .options = options, .argc = argc, .argv = argv, .directory = {.fd = -1}, .lock = {.fd = -1}};
+    struct server s = {.options = options,
+                       .due_ms = UINT64_MAX,
+                       .argc = argc,
+                       .argv = argv,
+                       .directory = {.fd = -1},
+                       .lock = {.fd = -1}};
     log_set_level(options->log_level);
     log_set_form(options->log_form);
     server_warn(options);

@@ -47,6 +47,7 @@ for round in 1 2 3; do
     stale=$(grep -alE "old|new-[^$round]" "$DIR"/answer.* | wc -l) || true
     [[ $stale == 0 ]] || fail "$old answered $stale of 16 gets with an old value after new-$round was acknowledged"
     ((new > 0)) || fail "$old answered no get with the value"
+    wait_until 10 "$old to tell of its pause" grep -qE 'warn event=stalled ms=([2-9]|[0-9]{2,})[0-9]{3} ' "$DIR/$old.log"
     say "round $round: $old paused, successor wrote after $took ms; 16 gets at $old: $new new, $((16 - new)) errors, 0 old"
 done
 
