@@ -51,6 +51,8 @@ libfront_a_SOURCES = \
 	src/front/once.h \
 	src/front/outage.c \
 	src/front/outage.h \
+	src/front/part.c \
+	src/front/part.h \
 	src/front/pieces.c src/front/pieces.h \
 	src/front/place.c \
 	src/front/place.h \

@@ -11,7 +11,7 @@
  * (3) the keys are on several shards, or over a limit: the store refuses the whole; (4) a key has another id:
  * nothing was done. A command that cannot be done, or whose condition does not hold, leaves the others alone.
  */
-#include "front/resp_bundle.h"
+#include "front/part.h"
 #include "front/resp_internal.h"
 
 #include "base/reader.h"
