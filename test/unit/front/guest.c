@@ -50,6 +50,15 @@ void hall_pass(struct hall *h, uint64_t ms)
     }
 }
 
+void hall_settle(struct hall *h)
+{
+    hall_pass(h, 100);
+    while (!door_is_idle(h->door)) {
+        hall_pass(h, 10);
+    }
+    hall_pass(h, 100);
+}
+
 void hall_close(struct hall *h)
 {
     door_close(h->door, hall_on_gone, h);

@@ -26,6 +26,7 @@ struct guest {
 void hall_open(struct hall *h, struct world *w, uint32_t node);
 void hall_close(struct hall *h);
 void hall_pass(struct hall *h, uint64_t ms); /* let time pass */
+void hall_settle(struct hall *h);            /* until all that was asked is answered */
 
 void guest_call(struct guest *g, struct hall *h);
 void guest_fini(struct guest *g); /* hangs up */

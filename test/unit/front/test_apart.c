@@ -203,8 +203,7 @@ START_TEST(calls_with_little_time_make_no_outage_of_a_shard_that_can_be_reached)
     uint32_t node = leader % 3 + 1;
     net_sim_calm(world->net);
     net_sim_move(world->net, node, 10);
-    net_sim_cut(world->net, node, leader, true);
-    net_sim_cut(world->net, leader, node, true);
+    cut_link(world, node, leader, true);
     net_sim_reset(world->net, node, leader);
     pass_ms(world, 1000);
     p.timeout_ms = 20;

@@ -227,10 +227,7 @@ START_TEST(a_session_is_never_told_what_is_older_than_its_write)
     uint32_t leader = world_leader(w, 1);
     uint32_t behind = leader % 3 + 1;
     snprintf(request, sizeof request, "PUT /kv/%s\n" HOST "\nv", key_in(w, 1, key));
-    for (uint32_t node = 1; node <= 3; node++) {
-        net_sim_cut(w->net, behind, node, node != behind);
-        net_sim_cut(w->net, node, behind, node != behind);
-    }
+    cut_off(w, behind, true);
     web_ask(w, doors[leader], request, &a);
     ck_assert_uint_eq(a.status, 200);
     snprintf(request, sizeof request,

@@ -345,10 +345,7 @@ static struct world *proposed_in_vain(struct writing *writes, size_t n)
 {
     struct world *w = running(3, 1);
     ck_assert_uint_eq(world_leader(w, SHARD), 1);
-    for (uint32_t other = 2; other <= 3; other++) {
-        net_sim_cut(w->net, 1, other, true);
-        net_sim_cut(w->net, other, 1, true);
-    }
+    cut_off(w, 1, true);
     for (size_t i = 0; i < n; i++) {
         write_at(world_replica(w, 1, SHARD), &writes[i]);
     }

@@ -145,16 +145,14 @@ START_TEST(a_node_cut_off_from_the_leader_alone_takes_every_operation)
             continue;
         }
         with_replica += map_replica_on(map_shard(w->map, shard), node) != NULL;
-        net_sim_cut(w->net, node, leader, true);
-        net_sim_cut(w->net, leader, node, true);
+        cut_link(w, node, leader, true);
         net_sim_reset(w->net, node, leader);
         for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
             run_step(w, node, &steps[i], tag);
         }
         ck_assert_uint_eq(world_leader(w, shard), leader);
         run_for_leaders(w, node, shard, tag);
-        net_sim_cut(w->net, node, leader, false);
-        net_sim_cut(w->net, leader, node, false);
+        cut_link(w, node, leader, false);
         pass_ms(w, 1000);
     }
     ck_assert_uint_gt(with_replica, 0); /* and others without one: else the tags show too little */

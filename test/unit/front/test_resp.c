@@ -320,15 +320,6 @@ static void model_step(struct model *m, unsigned what, unsigned a, unsigned b)
     }
 }
 
-static void hear_all(void)
-{
-    hall_pass(&hall, 100);
-    while (!door_is_idle(hall.door)) {
-        hall_pass(&hall, 10);
-    }
-    hall_pass(&hall, 100);
-}
-
 /* Over a thousand commands about a few keys, sent at once. */
 START_TEST(a_long_row_is_answered_as_one_after_the_other)
 {
@@ -340,7 +331,7 @@ START_TEST(a_long_row_is_answered_as_one_after_the_other)
                    (unsigned)rng_below(&rng, COUNTERS));
     }
     guest_send(&guest, buf_slice(&m.sent));
-    hear_all();
+    hall_settle(&hall);
     ck_assert_uint_eq(guest.heard.len, m.want.len);
     ck_assert(slice_eq(buf_slice(&guest.heard), buf_slice(&m.want)));
     buf_fini(&m.sent);
@@ -501,7 +492,7 @@ START_TEST(whatever_is_asked_is_answered_once)
         }
         guest_command(&guest, command);
     }
-    hear_all();
+    hall_settle(&hall);
     ck_assert_ptr_nonnull(guest.stream);
     ck_assert_uint_eq(count_answers(buf_slice(&guest.heard)), 1000);
 }

@@ -22,15 +22,6 @@ static void teardown(void)
     world_free(hall.world);
 }
 
-static void hear_all(void)
-{
-    hall_pass(&hall, 100);
-    while (!door_is_idle(hall.door)) {
-        hall_pass(&hall, 10);
-    }
-    hall_pass(&hall, 100);
-}
-
 #define LARGE 900000u
 
 static void put_large(char name)
@@ -71,7 +62,7 @@ START_TEST(many_keys_under_way_have_buckets_enough_and_keep_their_order)
         buf_printf(&want, ":%u\r\n:0\r\n", i);
     }
     guest_send(&guest, buf_slice(&text));
-    hear_all();
+    hall_settle(&hall);
     ck_assert(slice_eq(buf_slice(&guest.heard), buf_slice(&want)));
     ck_assert_uint_gt(hall.door->resp.keys.bits, bits);
     ck_assert_uint_eq(hall.door->resp.keys.n, 0);
@@ -95,7 +86,7 @@ START_TEST(a_connection_at_rest_keeps_no_room_for_long_requests)
     hall_pass(&hall, 100);
     ck_assert_uint_ge(c->in.cap, 50000);
     guest_send_text(&guest, "\r\n");
-    hear_all();
+    hall_settle(&hall);
     ck_assert_uint_gt(guest.heard.len, 50000);
     ck_assert_uint_eq(c->in.cap, 0);
 }
@@ -109,7 +100,7 @@ START_TEST(values_beyond_one_answer_of_the_store_come_in_order)
     guest_command(&guest, "GET a");
     guest_command(&guest, "MGET d nope b a c nope");
     guest_command(&guest, "PING");
-    hear_all();
+    hall_settle(&hall);
     size_t at = check_large(0, 'a');
     ck_assert(memcmp(guest.heard.data + at, "*6\r\n", 4) == 0);
     at = check_large(at + 4, 'd');
@@ -149,7 +140,7 @@ START_TEST(a_write_of_very_many_keys_waits_for_the_reads_before_it)
     guest.stream->ops->pause(guest.stream, true);
     hall_pass(&hall, 200);
     guest.stream->ops->pause(guest.stream, false);
-    hear_all();
+    hall_settle(&hall);
     ck_assert_uint_gt(guest.heard.len, 12 * LARGE);
 }
 END_TEST
@@ -263,7 +254,7 @@ START_TEST(answers_that_have_no_room_are_made_when_there_is_some)
             buf_fini(&value);
         }
     }
-    hear_all();
+    hall_settle(&hall);
     for (int i = 0; i < 30; i++) {
         at = check_large(at, 'a');
         at = check_large(at, 'b');
@@ -319,7 +310,7 @@ START_TEST(a_whole_command_that_waits_for_a_slow_reader_is_no_slow_message)
     hall_pass(&hall, CONN_MESSAGE_MS + 5000);
     ck_assert(!door_is_idle(hall.door));
     guest.stream->ops->pause(guest.stream, false);
-    hear_all();
+    hall_settle(&hall);
     ck_assert_ptr_nonnull(guest.stream);
     ck_assert_uint_gt(guest.heard.len, 14 * LARGE);
     ck_assert(slice_eq(slice_of(guest.heard.data + guest.heard.len - 5, 5), slice_str("+OK\r\n")));
@@ -341,7 +332,7 @@ START_TEST(large_values_from_another_node_come_one_after_the_other)
     for (unsigned i = 0; i < GETS; i++) {
         guest_command(&guest, "STRLEN a");
     }
-    hear_all();
+    hall_settle(&hall);
     ck_assert_uint_eq(guest.heard.len, GETS * strlen(":900000\r\n"));
 }
 END_TEST
@@ -389,7 +380,7 @@ START_TEST(clients_that_read_late_get_less_at_a_time_and_lose_nothing)
     for (unsigned i = 0; i < READERS; i++) {
         crowd[i].stream->ops->pause(crowd[i].stream, false);
     }
-    hear_all();
+    hall_settle(&hall);
     for (unsigned i = 0; i < READERS; i++) {
         ck_assert_uint_eq(crowd[i].heard.len, GETS * (LARGE + strlen("$900000\r\n\r\n")));
     }
@@ -429,7 +420,7 @@ START_TEST(a_request_that_waits_at_the_door_counts_there)
     guest.at_door->events->on_data(guest.at_door, buf_slice(&text));
     buf_fini(&text);
     ck_assert_uint_gt(hall.door->taken_bytes, LARGE);
-    hear_all();
+    hall_settle(&hall);
     ck_assert_uint_eq(hall.door->taken_bytes, 0);
 }
 END_TEST
@@ -459,7 +450,7 @@ START_TEST(a_full_connection_is_not_read_ahead)
     guest.at_door->events->on_data(guest.at_door, buf_slice(&text));
     buf_fini(&text);
     ck_assert(((const struct conn *)guest.at_door->owner)->paused);
-    hear_all();
+    hall_settle(&hall);
     ck_assert_uint_eq(guest.heard.len, (CONN_INFLIGHT_MAX + 1) * strlen("$-1\r\n"));
 }
 END_TEST

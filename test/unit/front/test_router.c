@@ -67,8 +67,7 @@ START_TEST(a_node_without_a_replica_reads_past_one_that_is_frozen_or_cut_off)
         world_sleep(w, replicas[0].node, 60000);
     }
     for (unsigned i = 1; i < 3 && _i == 2; i++) {
-        net_sim_cut(w->net, replicas[0].node, replicas[i].node, true);
-        net_sim_cut(w->net, replicas[i].node, replicas[0].node, true);
+        cut_link(w, replicas[0].node, replicas[i].node, true);
     }
     for (unsigned i = 0; i < 5; i++) {
         pass_ms(w, 3 * WORLD_ELECTION_MS); /* there is a leader by then, and no detour lasts so long */
