@@ -3,12 +3,11 @@
 
 #include "base/log.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 _Noreturn void ensure_failed(const char *condition, const char *file, int line)
 {
+    log_error("event=bug file=%s line=%d broken=\"%s\"", file, line, condition);
     log_flush();
-    fprintf(stderr, "event=bug file=%s line=%d broken=\"%s\"\n", file, line, condition);
     abort();
 }

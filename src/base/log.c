@@ -2,8 +2,8 @@
  *
  * What can go wrong: stderr is a pipe that nobody reads, or a file on a disk that stands still. No call tells
  * beforehand that a file will make its writer wait, and a node that is silent for a second is taken for dead:
- * hence a thread. When its queue is full one line waits for LOG_WAIT_MS, which is enough for a writer that
- * only lacked a processor; from then on lines are counted and dropped until there is room. */
+ * hence a thread. While its queue is full lines are counted and dropped. What is in the queue is lost if a
+ * signal ends the process. */
 #include "base/log.h"
 
 #include "base/log_json.h"
@@ -19,12 +19,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#define LOG_MESSAGE_MAX 1024
-#define LOG_PREFIX_MAX  64 /* the time and the level */
-#define LOG_LINE_MAX    (LOG_PREFIX_MAX + LOG_JSON_BYTES(LOG_MESSAGE_MAX) + 2)
-#define LOG_BATCH_BYTES (256u << 10) /* some 2,000 lines: two for each of 1,024 shards */
-#define LOG_WAIT_MS     100
-#define LOG_FLUSH_MS    2000
+#define LOG_MESSAGE_MAX  1024
+#define LOG_PREFIX_MAX   64 /* the time and the level */
+#define LOG_LINE_MAX     (LOG_PREFIX_MAX + LOG_JSON_BYTES(LOG_MESSAGE_MAX) + 2)
+#define LOG_BATCH_BYTES  (1u << 20)  /* some 8,000 lines */
+#define LOG_SPARED_BYTES (16u << 10) /* of it, for errors: the last words of a process are among them */
 
 static atomic_ulong log_dropped;
 static atomic_bool log_is_torn; /* the last line has no end */
@@ -183,8 +182,8 @@ static void log_emit(const char *line, size_t n)
 
 struct log_batch {
     size_t len;
-    unsigned long dropped; /* lines that came behind these, and found no room */
-    char lines[LOG_BATCH_BYTES];
+    unsigned long dropped;       /* lines that found no room in it */
+    char lines[LOG_BATCH_BYTES]; /* each behind a byte with its level */
 };
 
 static struct log_batch log_batches[2];
@@ -192,11 +191,12 @@ static struct log_batch log_batches[2];
 /* One batch is filled while the writer has the other. */
 static struct {
     atomic_bool has_writer;
+    atomic_bool hurries; /* only errors are still written */
     pthread_mutex_t lock;
     pthread_cond_t changed;
     struct log_batch *filled;
     bool is_writing;
-} log_queue = {.lock = PTHREAD_MUTEX_INITIALIZER, .filled = log_batches};
+} log_queue = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 static struct log_batch *log_take_batch(void)
 {
@@ -209,24 +209,32 @@ static struct log_batch *log_take_batch(void)
     struct log_batch *taken = log_queue.filled;
     log_queue.filled = &log_batches[taken == log_batches];
     log_queue.is_writing = true;
-    pthread_cond_broadcast(&log_queue.changed);
     pthread_mutex_unlock(&log_queue.lock);
     return taken;
+}
+
+static void log_write_batch(struct log_batch *b)
+{
+    for (size_t at = 0; at < b->len;) {
+        const char *line = b->lines + at + 1;
+        size_t n = (size_t)((const char *)memchr(line, '\n', b->len - at - 1) - line) + 1;
+        if (b->lines[at] == LOG_ERROR || !atomic_load(&log_queue.hurries)) {
+            log_emit(line, n);
+        } else {
+            atomic_fetch_add(&log_dropped, 1);
+        }
+        at += 1 + n;
+    }
+    atomic_fetch_add(&log_dropped, b->dropped);
+    log_tell_dropped();
+    b->len = 0;
+    b->dropped = 0;
 }
 
 static void *log_writer(void *unused)
 {
     for (;;) {
-        struct log_batch *b = log_take_batch();
-        for (struct slice rest = slice_of(b->lines, b->len); rest.len > 0;) {
-            struct slice line;
-            slice_cut(&rest, '\n', &line);
-            log_emit((const char *)line.data, line.len + 1);
-        }
-        atomic_fetch_add(&log_dropped, b->dropped);
-        log_tell_dropped();
-        b->len = 0;
-        b->dropped = 0;
+        log_write_batch(log_take_batch());
     }
     return unused;
 }
@@ -238,6 +246,7 @@ void log_start_writer(void)
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&log_queue.changed, &monotonic);
     pthread_condattr_destroy(&monotonic);
+    log_queue.filled = log_batches;
 
     sigset_t all;
     sigset_t before;
@@ -248,32 +257,15 @@ void log_start_writer(void)
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-/* With the lock: until the queue is so, or for so long. */
-static void log_await(bool (*is_so)(void), long ms)
+static void log_enqueue(enum log_level level, const char *line, size_t n)
 {
-    struct timespec until = {0};
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    long ns = until.tv_nsec + ms % 1000 * 1000000;
-    until = (struct timespec){until.tv_sec + ms / 1000 + ns / 1000000000, ns % 1000000000};
-    while (!is_so() && pthread_cond_timedwait(&log_queue.changed, &log_queue.lock, &until) == 0) {
-    }
-}
-
-static bool log_has_room(void)
-{
-    return log_queue.filled->len + LOG_LINE_MAX <= LOG_BATCH_BYTES;
-}
-
-static void log_enqueue(const char *line, size_t n)
-{
+    size_t spared = level == LOG_ERROR ? 0 : LOG_SPARED_BYTES;
     pthread_mutex_lock(&log_queue.lock);
-    if (!log_has_room() && log_queue.filled->dropped == 0) {
-        log_await(log_has_room, LOG_WAIT_MS);
-    }
     struct log_batch *b = log_queue.filled;
-    if (log_has_room()) {
-        memcpy(b->lines + b->len, line, n);
-        b->len += n;
+    if (b->len + 1 + LOG_LINE_MAX + spared <= LOG_BATCH_BYTES) {
+        b->lines[b->len] = (char)level;
+        memcpy(b->lines + b->len + 1, line, n);
+        b->len += 1 + n;
         pthread_cond_broadcast(&log_queue.changed);
     } else {
         b->dropped++;
@@ -281,16 +273,27 @@ static void log_enqueue(const char *line, size_t n)
     pthread_mutex_unlock(&log_queue.lock);
 }
 
-static bool log_is_written(void)
+/* False: after a second some lines are still not written. */
+static bool log_await_writer(void)
 {
-    return log_queue.filled->len == 0 && !log_queue.is_writing;
+    struct timespec until = {0};
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec++;
+    int rc = 0;
+    pthread_mutex_lock(&log_queue.lock);
+    while (rc == 0 && (log_queue.filled->len > 0 || log_queue.is_writing)) {
+        rc = pthread_cond_timedwait(&log_queue.changed, &log_queue.lock, &until);
+    }
+    pthread_mutex_unlock(&log_queue.lock);
+    return rc == 0;
 }
 
 void log_flush(void)
 {
-    pthread_mutex_lock(&log_queue.lock);
-    log_await(log_is_written, LOG_FLUSH_MS);
-    pthread_mutex_unlock(&log_queue.lock);
+    if (atomic_load(&log_queue.has_writer) && !log_await_writer()) {
+        atomic_store(&log_queue.hurries, true);
+        (void)log_await_writer();
+    }
 }
 
 void log_line(enum log_level level, const char *format, ...)
@@ -309,7 +312,7 @@ void log_line(enum log_level level, const char *format, ...)
 
     size_t n = log_put_line(level, text, len > LOG_MESSAGE_MAX ? LOG_MESSAGE_MAX : (size_t)len, line);
     if (atomic_load(&log_queue.has_writer)) {
-        log_enqueue(line, n);
+        log_enqueue(level, line, n);
     } else {
         log_emit(line, n);
     }

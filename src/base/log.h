@@ -28,9 +28,11 @@ dkv_err log_parse_form(struct slice s, enum log_form *out) MUST_CHECK; /* text j
 void log_line(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* From now on a thread writes the lines, so that nobody waits for stderr; if none can be made, all stays as
- * it was. Once, in a process that does not fork. Whoever ends the process calls log_flush() first, which
- * waits until all lines are written, two seconds at most. */
+ * it was. Once, in a process that does not fork. */
 void log_start_writer(void);
+
+/* Before the process ends: wait until all lines are written; after a second only for errors, and after
+ * another not even for those. */
 void log_flush(void);
 
 /* For what may come very often: true once a second at most. *last_ms is when it was; 0: never yet. */

@@ -5,7 +5,6 @@
 
 #include <malloc.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -58,7 +57,7 @@ static void mem_watch_heap(const void *p)
 static void *mem_checked(void *p)
 {
     if (p == NULL && atomic_load_explicit(&abort_when_out, memory_order_relaxed)) {
-        fprintf(stderr, "event=out_of_memory\n");
+        log_error("event=out_of_memory");
         log_flush();
         abort();
     }

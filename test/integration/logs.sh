@@ -59,9 +59,9 @@ tail -n "+$((lines + 1))" "$log" | grep -F event=slow_request | head -1 |
 ! grep -E '^[^{]*error event=fatal' "$log" | grep -vF event=slow_request || fail "a key forged an event"
 
 say "no value is in it, and a refused file changes nothing"
-! grep -qF secret-value "$log" || fail "there is a value in the log"
 settings 'log-format = xml'
 reload 'event=reload_failed reason="'
+! grep -qF secret-value "$log" || fail "there is a value in the log"
 settings 'log-format = json' 'slow-op = 0s'
 reload '"event":"reloaded","log-format":"json","slow-op":0'
 

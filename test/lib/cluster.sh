@@ -29,7 +29,7 @@ TOKEN='test'
 NODE_FLAGS=()
 LEAKS=0
 declare -A PIDS=() RELAYED=() HOSTS=()
-BUGS='(ERROR|WARNING): [A-Z][a-z]+Sanitizer|runtime error:|ensure failed|^ensure' # in a log: of the program itself
+BUGS='(ERROR|WARNING): [A-Z][a-z]+Sanitizer|runtime error:|event=bug |"event":"bug"' # in a log: of the program itself
 declare -a MOUNTS=()
 declare -a OTHERS=() # pids of helpers (strace, hammer): children that die with the script
 

@@ -1,14 +1,17 @@
 /* test_log.c - one event, one line. Each test runs in a process of its own, so stderr may be replaced. */
 #include "suites.h"
 
+#include "base/ensure.h"
 #include "base/log.h"
 #include "lib/caught.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 START_TEST(a_line_has_time_level_and_event)
@@ -148,6 +151,7 @@ static FILE *pipe_for_stderr(int flags)
     ck_assert_int_eq(pipe(ends), 0);
     ck_assert_int_eq(fcntl(ends[1], F_SETFL, flags), 0);
     ck_assert_int_eq(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
+    close(ends[1]);
     FILE *in = fdopen(ends[0], "r");
     ck_assert_ptr_nonnull(in);
     return in;
@@ -155,7 +159,7 @@ static FILE *pipe_for_stderr(int flags)
 
 START_TEST(lines_that_nobody_reads_are_counted_and_hold_nobody_up)
 {
-    enum { LINES = 40000 };
+    enum { LINES = 100000 };
     FILE *in = pipe_for_stderr(_i == 0 ? 0 : O_NONBLOCK);
     log_start_writer();
     for (unsigned i = 0; i < LINES; i++) {
@@ -192,14 +196,41 @@ START_TEST(a_flush_waits_for_all_lines)
 }
 END_TEST
 
-START_TEST(a_flush_does_not_wait_for_ever)
+static void overfill_and_break(void)
 {
-    FILE *in = pipe_for_stderr(0);
     log_start_writer();
-    for (int i = 0; i < 10000; i++) {
+    for (int i = 0; i < 100000; i++) {
         log_info("event=one");
     }
-    log_flush();
+    ensure_failed("last words", "here", 1);
+}
+
+START_TEST(a_process_ends_though_nobody_reads)
+{
+    (void)pipe_for_stderr(0);
+    overfill_and_break();
+}
+END_TEST
+
+START_TEST(last_words_reach_a_reader_that_is_far_behind)
+{
+    FILE *in = pipe_for_stderr(0);
+    pid_t child = fork();
+    if (child == 0) {
+        overfill_and_break();
+    }
+    close(STDERR_FILENO);
+    char line[128];
+    unsigned lines = 0;
+    bool told = false;
+    for (; fgets(line, sizeof line, in) != NULL; lines++) {
+        told = told || strstr(line, "error event=bug file=here line=1 broken=\"last words\"\n") != NULL;
+        if (lines % 100 == 0) {
+            (void)poll(NULL, 0, 20); /* 5,000 lines a second: the queue would take five and more */
+        }
+    }
+    ck_assert_int_eq(waitpid(child, NULL, 0), child);
+    ck_assert(told);
     fclose(in);
 }
 END_TEST
@@ -258,7 +289,8 @@ Suite *log_suite(void)
     tcase_add_test(cases, a_closed_stderr_is_ignored_and_errno_kept);
     tcase_add_loop_test(cases, lines_that_nobody_reads_are_counted_and_hold_nobody_up, 0, 2);
     tcase_add_test(cases, a_flush_waits_for_all_lines);
-    tcase_add_test(cases, a_flush_does_not_wait_for_ever);
+    tcase_add_test_raise_signal(cases, a_process_ends_though_nobody_reads, SIGABRT);
+    tcase_add_test(cases, last_words_reach_a_reader_that_is_far_behind);
     tcase_add_test(cases, a_line_that_a_full_file_cut_is_counted_and_ended);
     tcase_add_test(cases, levels_are_parsed_strictly);
     suite_add_tcase(suite, cases);
