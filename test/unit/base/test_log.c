@@ -180,7 +180,7 @@ START_TEST(lines_that_nobody_reads_are_counted_and_hold_nobody_up)
     log_info("event=again");
     ck_assert_ptr_nonnull(fgets(line, sizeof line, in));
     ck_assert_ptr_nonnull(strstr(line, "info event=again\n"));
-    fclose(in);
+    (void)fclose(in);
 }
 END_TEST
 
@@ -207,8 +207,9 @@ static void overfill_and_break(void)
 
 START_TEST(a_process_ends_though_nobody_reads)
 {
-    (void)pipe_for_stderr(0);
+    FILE *in = pipe_for_stderr(0);
     overfill_and_break();
+    (void)fclose(in);
 }
 END_TEST
 
@@ -231,7 +232,7 @@ START_TEST(last_words_reach_a_reader_that_is_far_behind)
     }
     ck_assert_int_eq(waitpid(child, NULL, 0), child);
     ck_assert(told);
-    fclose(in);
+    (void)fclose(in);
 }
 END_TEST
 
