@@ -82,14 +82,16 @@ for ((try = 1; try <= 5; try++)); do
     leader=$(leader_of fragile)
     node=$(replicas_of fragile | tr ' ' '\n' | grep -v "$leader" | head -n 1)
     found=$(count "$node" drift_found)
+    repaired=$(count "$node" drift_repaired)
     node_signal USR2 "$node"
     wait_until 20 "$node to find it" has_more "$node" drift_found "$found"
     others STOP
     [[ $(ctl_at "$node" -t 5s health 2>&1) != *quarantined* ]] || break
+    wait_until 10 "$node, which is not in quarantine, to have been repaired" has_more "$node" drift_repaired "$repaired"
     others CONT
     wait_until 20 "all replicas to be equal again" all_equal
 done
-((try <= 5)) || fail "$node was not in quarantine, or repaired too soon, five times"
+((try <= 5)) || fail "$node was repaired too soon, five times"
 ctl_at "$node" -t 5s status -o json | grep -q "\"quarantined\":\[\"$node\"\]" || fail "$(ctl_at "$node" status -o json)"
 ctl_at "$node" -t 5s status -o table | grep -q "quarantined:$node" || fail "$(ctl_at "$node" status)"
 expect 9 ctl_at "$node" -t 5s health

@@ -20,11 +20,11 @@ done
 wait_until 10 "n1 to lead nothing" leads_nothing n1
 expect 9 ctl_at n1 health
 [[ $OUT$ERR == *'below its floor'* ]] || fail "health says: $OUT $ERR"
-only_n1_is_ill() { # the others are, too, for ten seconds after any slow write of this machine
-    expect 9 ctl_at n2 health --cluster
-    [[ $OUT == 'not healthy: node n1 has a full disk' ]] && quiet ctl_at n2 health
-}
-wait_until 30 "n2 to be healthy, and to name n1 alone" only_n1_is_ill
+none_is_slow() { [[ $(ctl_at n2 health || true)$(ctl_at n3 health || true) != *'is slow'* ]]; }
+wait_until 30 "ten seconds without a slow write of this machine" none_is_slow
+expect 0 ctl_at n2 health
+expect 9 ctl_at n2 health --cluster
+[[ $OUT == 'not healthy: node n1 has a full disk' ]] || fail "health of the cluster says: $OUT"
 expect 0 ctl status
 [[ $OUT == *'the disk of node n1 is full'* ]] || fail "status says: $OUT"
 

@@ -9,7 +9,7 @@ cluster_start
 expect_out OK ctl put "${KEY_OF[1]}" one
 expect_out OK ctl put "${KEY_OF[2]}" two
 expect 0 ctl snapshot
-wait_until 10 "a snapshot at n2" grep -q 'event=snapshot_taken shard=2' "$DIR/n2.log"
+expect_logged n2 'event=snapshot_taken shard=2'
 
 has_all() {
     cluster_wait_ready
