@@ -3,11 +3,7 @@
 
 #include "base/log.h"
 
-#include <stdlib.h>
-
 _Noreturn void ensure_failed(const char *condition, const char *file, int line)
 {
-    log_error("event=bug file=%s line=%d broken=\"%s\"", file, line, condition);
-    log_flush();
-    abort();
+    log_fatal(LOG_ABORT, "event=bug file=%s line=%d broken=\"%s\"", file, line, condition);
 }

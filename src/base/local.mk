@@ -32,4 +32,5 @@ libbase_a_SOURCES = \
 	src/base/strays.c src/base/strays.h \
 	src/base/stream.h \
 	src/base/text.c src/base/text.h \
+	src/base/thread.c src/base/thread.h \
 	src/base/web.h

@@ -8,14 +8,15 @@
 
 #include "base/log_json.h"
 #include "base/text.h"
+#include "base/thread.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -248,13 +249,8 @@ void log_start_writer(void)
     pthread_condattr_destroy(&monotonic);
     log_queue.filled = log_batches;
 
-    sigset_t all;
-    sigset_t before;
     pthread_t writer;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* it inherits that: signals are for others */
-    atomic_store(&log_queue.has_writer, pthread_create(&writer, NULL, log_writer, NULL) == 0);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    atomic_store(&log_queue.has_writer, thread_start(&writer, log_writer, NULL));
 }
 
 static void log_enqueue(enum log_level level, const char *line, size_t n)
@@ -296,18 +292,14 @@ void log_flush(void)
     }
 }
 
-void log_line(enum log_level level, const char *format, ...)
+/* ---- lines -------------------------------------------------------------------------------------------- */
+
+__attribute__((format(printf, 2, 0))) static void log_say(enum log_level level, const char *format,
+                                                          va_list args)
 {
-    if (!log_is_on(level)) {
-        return;
-    }
-    int saved_errno = errno;
     char text[LOG_MESSAGE_MAX + 1];
     char line[LOG_LINE_MAX];
-    va_list args;
-    va_start(args, format);
     int len = vsnprintf(text, sizeof text, format, args);
-    va_end(args);
     ensure(len >= 0);
 
     size_t n = log_put_line(level, text, len > LOG_MESSAGE_MAX ? LOG_MESSAGE_MAX : (size_t)len, line);
@@ -316,5 +308,30 @@ void log_line(enum log_level level, const char *format, ...)
     } else {
         log_emit(line, n);
     }
+}
+
+void log_line(enum log_level level, const char *format, ...)
+{
+    if (!log_is_on(level)) {
+        return;
+    }
+    int saved_errno = errno;
+    va_list args;
+    va_start(args, format);
+    log_say(level, format, args);
+    va_end(args);
     errno = saved_errno;
+}
+
+_Noreturn void log_fatal(int code, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    log_say(LOG_ERROR, format, args);
+    va_end(args);
+    log_flush();
+    if (code == LOG_ABORT) {
+        abort();
+    }
+    _exit(code);
 }

@@ -57,9 +57,7 @@ static void mem_watch_heap(const void *p)
 static void *mem_checked(void *p)
 {
     if (p == NULL && atomic_load_explicit(&abort_when_out, memory_order_relaxed)) {
-        log_error("event=out_of_memory");
-        log_flush();
-        abort();
+        log_fatal(LOG_ABORT, "event=out_of_memory");
     }
     mem_watch_heap(p);
     return p;

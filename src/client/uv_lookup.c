@@ -11,11 +11,11 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/strays.h"
+#include "base/thread.h"
 
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -74,18 +74,6 @@ static void *lookup_run(void *arg)
     return NULL;
 }
 
-/* It inherits the mask, and so takes no signal. */
-static bool lookup_make_thread(struct lookup *l)
-{
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    bool is_made = pthread_create(&l->thread, NULL, lookup_run, l) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return is_made;
-}
-
 /* ---- the loop ----------------------------------------------------------------------------------------- */
 
 static void lookup_on_closed(uv_handle_t *bell)
@@ -134,7 +122,7 @@ struct lookup *lookup_start(uv_loop_t *loop, const struct address *of, lookup_cb
     *l = (struct lookup){.of = *of, .cb = cb, .ctx = ctx, .holders = 2, .lock = PTHREAD_MUTEX_INITIALIZER};
     uv_async_init(loop, &l->bell, lookup_on_bell); /* it cannot fail: the loop has the descriptor already */
     l->bell.data = l;
-    if (!lookup_make_thread(l)) {
+    if (!thread_start(&l->thread, lookup_run, l)) {
         atomic_store(&l->holders, 1);
         uv_close((uv_handle_t *)&l->bell, lookup_on_closed);
         *why = "cannot make a thread to look up the name (see ulimit -u and pids.max)";

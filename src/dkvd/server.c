@@ -120,12 +120,11 @@ static void server_on_change(void *ctx)
     }
 }
 
+/* The loop does not turn again, so nothing more is acknowledged. */
 static void server_on_fatal(void *ctx, enum fatal code, const char *why)
 {
     const struct server *s = ctx;
-    log_error("event=fatal node=%s exit=%d reason=\"%s\"", s->options->name, (int)code, why);
-    log_flush();
-    _exit((int)code); /* at once: nothing may be acknowledged any more */
+    log_fatal((int)code, "event=fatal node=%s exit=%d reason=\"%s\"", s->options->name, (int)code, why);
 }
 
 /* ---- the end ------------------------------------------------------------------------------------------ */
@@ -340,9 +339,7 @@ static void server_on_signal(void *ctx, int number)
         s->stop_told_ms = now_ms;
         server_stop_move(s, STOP_HAND_OVER);
     } else if (now_ms - s->stop_told_ms >= SECOND_SIGNAL_MS) {
-        log_warn("event=stopping step=now reason=\"second signal\"");
-        log_flush();
-        _exit(EXIT_ERROR);
+        log_fatal(EXIT_ERROR, "event=stopping step=now reason=\"second signal\"");
     }
 }
 

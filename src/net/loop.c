@@ -130,10 +130,8 @@ static void net_on_first_work(uv_work_t *work)
 static void net_on_no_threads(int number)
 {
     (void)number;
-    log_error("event=loop_failed reason=\"cannot make threads: see the limits on tasks (ulimit -u, pids.max) "
-              "and on memory (ulimit -v)\"");
-    log_flush();
-    _exit(EXIT_FAILURE);
+    log_fatal(EXIT_FAILURE, "event=loop_failed reason=\"cannot make threads: see the limits on tasks "
+                            "(ulimit -u, pids.max) and on memory (ulimit -v)\"");
 }
 
 /* libuv makes all threads of its pool for the first work, and they inherit the mask. So these signals reach

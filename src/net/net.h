@@ -49,8 +49,8 @@ void net_timer_close(struct net_timer *t);               /* frees it later; NULL
  * are blocked, for the process is leaving. SIGPIPE and SIGXFSZ are ignored. */
 void net_on_signal(struct net *n, void (*cb)(void *ctx, int number), void *ctx);
 
-/* Before any thread is made, or line logged. Until net_on_signal() a SIGHUP waits, and SIGTERM and SIGINT end
- * the process. A standard error that is closed does not end it. */
+/* Before any thread is made. Until net_on_signal() a SIGHUP waits, and SIGTERM and SIGINT end the process. A
+ * standard error that is closed does not end it. */
 void net_begin_server(void);
 
 /* Listen; every connection is a stream handed to on_accept, which takes it. Port 0 is not allowed here.

@@ -213,6 +213,21 @@ START_TEST(a_process_ends_though_nobody_reads)
 }
 END_TEST
 
+START_TEST(last_words_are_written_before_the_exit_with_their_code)
+{
+    int status = 0;
+    caught_begin();
+    pid_t child = fork();
+    if (child == 0) {
+        log_start_writer();
+        log_fatal(4, "event=fatal exit=%d", 4);
+    }
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    ck_assert(WIFEXITED(status) && WEXITSTATUS(status) == 4);
+    ck_assert_ptr_nonnull(strstr(caught_text(), "error event=fatal exit=4\n"));
+}
+END_TEST
+
 START_TEST(last_words_reach_a_reader_that_is_far_behind)
 {
     FILE *in = pipe_for_stderr(0);
@@ -291,6 +306,7 @@ Suite *log_suite(void)
     tcase_add_loop_test(cases, lines_that_nobody_reads_are_counted_and_hold_nobody_up, 0, 2);
     tcase_add_test(cases, a_flush_waits_for_all_lines);
     tcase_add_test_raise_signal(cases, a_process_ends_though_nobody_reads, SIGABRT);
+    tcase_add_test(cases, last_words_are_written_before_the_exit_with_their_code);
     tcase_add_test(cases, last_words_reach_a_reader_that_is_far_behind);
     tcase_add_test(cases, a_line_that_a_full_file_cut_is_counted_and_ended);
     tcase_add_test(cases, levels_are_parsed_strictly);
