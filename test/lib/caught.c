@@ -1,7 +1,7 @@
 /* caught.c - see caught.h. A file and not a pipe, so that nobody has to read while lines are written. */
 #include "caught.h"
+#include "lib/asserts.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

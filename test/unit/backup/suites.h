@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_BACKUP_SUITES_H
 #define DKV_TEST_BACKUP_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *archive_suite(void);
 Suite *copy_suite(void);

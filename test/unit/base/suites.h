@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_BASE_SUITES_H
 #define DKV_TEST_BASE_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *args_suite(void);
 Suite *block_suite(void);

@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_CHAOS_SUITES_H
 #define DKV_TEST_CHAOS_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *schedule_suite(void);
 Suite *trace_suite(void);

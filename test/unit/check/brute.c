@@ -1,7 +1,8 @@
 /* brute.c - see brute.h. */
 #include "brute.h"
 
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_CHECK_SUITES_H
 #define DKV_TEST_CHECK_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *data_suite(void);
 Suite *history_suite(void);

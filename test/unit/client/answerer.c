@@ -1,13 +1,13 @@
 /* answerer.c - see answerer.h. */
 #include "answerer.h"
 
+#include "lib/asserts.h"
 #include "proto/native.h"
 #include "proto/token.h"
 #include "proto/txn.h"
 #include "proto/watched.h"
 
 #include <arpa/inet.h>
-#include <check.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>

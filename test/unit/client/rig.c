@@ -2,9 +2,9 @@
 #include "rig.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "proto/native.h"
 
-#include <check.h>
 #include <stdio.h>
 
 static struct address rig_address(size_t i)

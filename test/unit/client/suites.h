@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_CLIENT_SUITES_H
 #define DKV_TEST_CLIENT_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *client_suite(void);
 Suite *direct_suite(void);

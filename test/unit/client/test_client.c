@@ -3,9 +3,9 @@
 #include "suites.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "proto/native.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -3,11 +3,11 @@
 #include "suites.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "proto/native.h"
 #include "topo/map.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <stdio.h>
 
 #define TOWN_NODES  RIG_ENDPOINTS

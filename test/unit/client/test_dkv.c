@@ -6,8 +6,8 @@
 
 #include "base/mem.h"
 #include "dkv.h"
+#include "lib/asserts.h"
 
-#include <check.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/resource.h>

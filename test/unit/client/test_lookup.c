@@ -5,9 +5,9 @@
 #include "base/limits.h"
 #include "client/uv_lookup.h"
 #include "dkv.h"
+#include "lib/asserts.h"
 #include "lib/resolver.h"
 
-#include <check.h>
 #include <limits.h>
 #include <netdb.h>
 #include <sched.h>

@@ -4,10 +4,10 @@
 
 #include "base/mem.h"
 #include "base/reader.h"
+#include "lib/asserts.h"
 #include "proto/native.h"
 #include "proto/txn.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 struct probe {

@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_DKVCTL_SUITES_H
 #define DKV_TEST_DKVCTL_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *bench_wire_suite(void);
 Suite *input_suite(void);

@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_DKVD_SUITES_H
 #define DKV_TEST_DKVD_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *conf_file_suite(void);
 Suite *machine_suite(void);

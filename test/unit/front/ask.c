@@ -1,9 +1,9 @@
 /* ask.c - see ask.h. */
 #include "unit/front/ask.h"
 
+#include "lib/asserts.h"
 #include "proto/pack.h"
 
-#include <check.h>
 #include <stdio.h>
 
 static void asked_read_page(struct asked *a, struct slice body)

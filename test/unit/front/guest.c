@@ -1,9 +1,9 @@
 /* guest.c - see guest.h. */
 #include "unit/front/guest.h"
 
+#include "lib/asserts.h"
 #include "proto/resp.h"
 
-#include <check.h>
 #include <stdio.h>
 
 #define PLACE         7u  /* in the simulated network, where no node is */

@@ -1,10 +1,10 @@
 /* say.c - see say.h. */
 #include "unit/front/say.h"
 
+#include "lib/asserts.h"
 #include "proto/pack.h"
 #include "proto/txn.h"
 
-#include <check.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_UNIT_FRONT_SUITES_H
 #define DKV_TEST_UNIT_FRONT_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *backup_suite(void);
 Suite *bounds_suite(void);

@@ -1,12 +1,12 @@
 /* watcher.c - see watcher.h. */
 #include "unit/front/watcher.h"
 
+#include "lib/asserts.h"
 #include "proto/pack.h"
 #include "proto/watched.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 
-#include <check.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
 #include "unit/front/web.h"
 
 #include "front/http_internal.h"
+#include "lib/asserts.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>

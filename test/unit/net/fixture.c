@@ -1,8 +1,9 @@
 /* fixture.c - see fixture.h. */
 #include "fixture.h"
 
+#include "lib/asserts.h"
+
 #include <arpa/inet.h>
-#include <check.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>

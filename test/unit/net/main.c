@@ -1,5 +1,6 @@
 /* main.c - the tests of net. */
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <stdlib.h>
 
 Suite *loop_suite(void);

@@ -2,11 +2,11 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "lib/resolver.h"
 #include "net/net_internal.h"
 
 #include <arpa/inet.h>
-#include <check.h>
 #include <errno.h>
 #include <stdio.h>
 #include <sys/resource.h>

@@ -2,8 +2,8 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 
-#include <check.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>

@@ -2,9 +2,9 @@
 #include "fixture.h"
 
 #include "base/jobs.h"
+#include "lib/asserts.h"
 #include "net/net_internal.h"
 
-#include <check.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* test_lockfile.c - one process at a time. */
 #include "fixture.h"
 
+#include "lib/asserts.h"
 #include "net/lockfile.h"
 
-#include <check.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>

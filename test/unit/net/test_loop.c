@@ -2,8 +2,8 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 
-#include <check.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>

@@ -2,10 +2,10 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "net/net_internal.h"
 
 #include <arpa/inet.h>
-#include <check.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/socket.h>

@@ -3,10 +3,10 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "net/web_head.h"
 #include "net/web_internal.h"
 
-#include <check.h>
 #include <stdio.h>
 
 Suite *web_suite(void);

@@ -1,7 +1,8 @@
 /* test_pages.c - what a browser gets, in a build with Swagger UI and ReDoc and in one without. */
 #include "pages/pages.h"
 
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 

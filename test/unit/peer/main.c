@@ -1,5 +1,6 @@
 /* main.c - the tests of peer. */
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <stdlib.h>
 
 Suite *frame_suite(void);

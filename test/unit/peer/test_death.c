@@ -1,9 +1,8 @@
 /* test_death.c - what counts as evidence that a peer's process died, and what does not. */
 #include "world.h"
 
+#include "lib/asserts.h"
 #include "peer/greeting.h"
-
-#include <check.h>
 
 Suite *death_suite(void);
 

@@ -2,9 +2,8 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "peer/frame.h"
-
-#include <check.h>
 
 Suite *frame_suite(void);
 

@@ -1,7 +1,8 @@
 /* test_greeting.c - HELLO, WELCOME, REFUSE. */
 #include "peer/greeting.h"
 
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <stdio.h>
 
 Suite *greeting_suite(void);

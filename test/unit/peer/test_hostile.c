@@ -4,10 +4,10 @@
 #include "world.h"
 
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "peer/greeting.h"
 #include "peer/peers_internal.h"
 
-#include <check.h>
 #include <inttypes.h>
 #include <stdio.h>
 

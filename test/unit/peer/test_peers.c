@@ -2,9 +2,8 @@
 #include "world.h"
 
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "peer/greeting.h"
-
-#include <check.h>
 
 Suite *peers_suite(void);
 

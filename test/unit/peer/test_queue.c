@@ -1,10 +1,9 @@
 /* test_queue.c - urgent before bulk, and both within their bounds. */
 #include "base/limits.h"
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "lib/pipe.h"
 #include "peer/queue.h"
-
-#include <check.h>
 
 Suite *queue_suite(void);
 

@@ -1,7 +1,7 @@
 /* world.c - see world.h. */
+#include "lib/asserts.h"
 #include "world.h"
 
-#include <check.h>
 #include <stdio.h>
 
 static void side_on_dial(void *ctx, uint32_t node, const struct address *to)

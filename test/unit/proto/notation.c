@@ -2,9 +2,8 @@
 #include "notation.h"
 
 #include "base/text.h"
+#include "lib/asserts.h"
 #include "proto/pack.h"
-
-#include <check.h>
 
 static uint64_t notation_number(struct slice digits)
 {

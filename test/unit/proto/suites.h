@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_PROTO_SUITES_H
 #define DKV_TEST_PROTO_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *command_suite(void);
 Suite *json_suite(void);

@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_UNIT_RECOVER_SUITES_H
 #define DKV_TEST_UNIT_RECOVER_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *found_suite(void);
 Suite *plan_suite(void);

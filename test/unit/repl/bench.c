@@ -1,7 +1,8 @@
 /* bench.c - one core on a bench. */
 #include "unit/repl/bench.h"
 
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <signal.h>
 #include <stdio.h>
 #include <sys/wait.h>

@@ -4,8 +4,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/reader.h"
-
-#include <check.h>
+#include "lib/asserts.h"
 
 static const uint64_t cluster_ids[CLUSTER_NODES_MAX] = {1, 2, 3, 4, 5};
 

@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_UNIT_REPL_SUITES_H
 #define DKV_TEST_UNIT_REPL_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *message_suite(void);
 Suite *members_suite(void);

@@ -4,8 +4,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
-
-#include <check.h>
+#include "lib/asserts.h"
 
 static struct group_status status_of(const struct cluster *c, uint64_t id)
 {

@@ -1,8 +1,7 @@
 /* test_group_flow.c - what a peer is sent that is late, slow, silent or full. */
+#include "lib/asserts.h"
 #include "unit/repl/cluster.h"
 #include "unit/repl/suites.h"
-
-#include <check.h>
 
 /* Three replicas that know each other; one is not the leader. */
 static struct cluster *flow_cluster(uint64_t *leader, uint64_t *slow)

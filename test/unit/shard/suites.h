@@ -2,7 +2,7 @@
 #ifndef DKV_TEST_UNIT_SHARD_SUITES_H
 #define DKV_TEST_UNIT_SHARD_SUITES_H
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *age_suite(void);
 Suite *room_suite(void);

@@ -1,5 +1,6 @@
 /* main.c - the tests of store. */
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <stdlib.h>
 
 Suite *answers_suite(void);

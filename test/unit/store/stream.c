@@ -4,8 +4,8 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 
-#include <check.h>
 #include <stdio.h>
 
 static dkv_err on_head(void *ctx, const struct snapshot_head *head)

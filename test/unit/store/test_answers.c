@@ -3,10 +3,10 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "store/answers.h"
 #include "table.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 Suite *answers_suite(void);

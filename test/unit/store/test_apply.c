@@ -1,5 +1,6 @@
 /* test_apply.c - commands of version 2 that change one key or lock, case by case. */
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "lib/ring_of.h"
 #include "proto/token.h"
 #include "proto/value.h"
@@ -7,7 +8,6 @@
 #include "store/state.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <stdio.h>
 
 Suite *apply_suite(void);

@@ -1,5 +1,6 @@
 /* test_apply_many.c - commands of version 2 that change many keys: delete prefix, expire, transactions. */
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "lib/ring_of.h"
 #include "proto/txn.h"
 #include "proto/value.h"
@@ -7,7 +8,6 @@
 #include "store/state.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,10 +2,9 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "store/depends.h"
 #include "table.h"
-
-#include <check.h>
 
 Suite *depends_suite(void);
 

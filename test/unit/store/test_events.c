@@ -4,10 +4,10 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "store/events.h"
 #include "table.h"
 
-#include <check.h>
 #include <stdio.h>
 
 Suite *events_suite(void);

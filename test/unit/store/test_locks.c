@@ -2,10 +2,10 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "store/locks.h"
 #include "table.h"
 
-#include <check.h>
 #include <stdio.h>
 
 Suite *locks_suite(void);

@@ -1,8 +1,8 @@
 /* test_node.c - searching one node, whatever its keys have in common. */
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "store/node.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 Suite *node_suite(void);

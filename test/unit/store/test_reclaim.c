@@ -2,9 +2,9 @@
  * sanitizer, freeing too late in held. */
 #include "base/ensure.h"
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "store/reclaim.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 Suite *reclaim_suite(void);

@@ -2,11 +2,11 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "lib/ring_of.h"
 #include "stream.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -2,12 +2,12 @@
 #include "base/lz.h"
 #include "base/mem.h"
 #include "base/reader.h"
+#include "lib/asserts.h"
 #include "lib/ring_of.h"
 #include "proto/token.h"
 #include "stream.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 Suite *snapshot_tables_suite(void);

@@ -4,11 +4,11 @@
  * With -fsanitize=thread (configure --enable-sanitize=thread) it also shows that the two never touch the same
  * field without an order between them. */
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "lib/ring_of.h"
 #include "store/snapshot.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 /* test_state.c - what commands do to a shard and what reads say. */
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "lib/ring_of.h"
 #include "store/state.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 

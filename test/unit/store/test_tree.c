@@ -1,9 +1,9 @@
 /* test_tree.c - the tree against a sorted array, its views against copies, its failures, its readers. */
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "store/tree.h"
 
-#include <check.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,13 +1,13 @@
 /* test_twin.c - random commands of version 2 against a naive twin that keeps everything in arrays. */
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "lib/ring_of.h"
 #include "proto/txn.h"
 #include "store/events.h"
 #include "store/snapshot.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,6 @@
 /* main.c - runs the tests of the test tools. */
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <stdlib.h>
 
 Suite *ledger_suite(void);

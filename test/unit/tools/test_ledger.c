@@ -6,7 +6,7 @@
  * and the verdict is the position of the event at which it is found wrong, or -1. */
 #include "tools/ledger.h"
 
-#include <check.h>
+#include "lib/asserts.h"
 
 #define READS_MAX 8
 

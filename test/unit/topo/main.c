@@ -1,5 +1,6 @@
 /* main.c - the tests of topo. */
-#include <check.h>
+#include "lib/asserts.h"
+
 #include <stdlib.h>
 
 Suite *map_suite(void);

@@ -1,9 +1,9 @@
 /* test_map.c - the first map, its refusals, its bytes. */
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "topo/map.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 Suite *map_suite(void);

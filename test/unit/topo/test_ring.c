@@ -2,11 +2,11 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "lib/ring_of.h"
 #include "topo/map.h"
 #include "topo/ring.h"
 
-#include <check.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* test_slot.c - slots of keys, as Redis 7.0 tells them. */
 #include "topo/slot.h"
 
-#include <check.h>
+#include "lib/asserts.h"
 
 Suite *slot_suite(void);
 

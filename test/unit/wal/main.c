@@ -1,7 +1,7 @@
 /* main.c - unit tests of the journal and of the disk that they run on. */
 #include "base/log.h"
+#include "lib/asserts.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 Suite *memdisk_suite(void);

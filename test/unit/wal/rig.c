@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "wal/segment.h"
 
-#include <check.h>
 #include <inttypes.h>
 
 /* Where a line ends in put, and its batch. */
@@ -212,7 +212,7 @@ void rig_entries(struct rig *r, uint32_t group, uint64_t first, size_t n, size_t
 {
     static const enum entry_type types[] = {ENTRY_COMMAND, ENTRY_BARRIER, ENTRY_CHANGE};
     uint8_t data[8192] = {0};
-    struct entry entries[64];
+    struct entry entries[64] = {0};
     ck_assert(n <= sizeof entries / sizeof entries[0] && len <= sizeof data);
     struct rng rng = {first};
     for (size_t i = 0; i < len; i++) { /* long ones cannot be packed */

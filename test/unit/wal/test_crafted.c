@@ -1,10 +1,9 @@
 /* test_crafted.c - segments whose checksums are all right, and which no journal has written. */
+#include "lib/asserts.h"
 #include "unit/wal/rig.h"
 #include "wal/batch.h"
 #include "wal/record.h"
 #include "wal/segment.h"
-
-#include <check.h>
 
 Suite *crafted_suite(void);
 

@@ -1,10 +1,9 @@
 /* test_crash.c - the power goes, or the process: what was durable is there, what was cut stays away. */
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "unit/wal/rig.h"
 #include "wal/batch.h"
 #include "wal/segment.h"
-
-#include <check.h>
 
 Suite *crash_suite(void);
 

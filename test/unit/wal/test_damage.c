@@ -2,12 +2,11 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/rng.h"
+#include "lib/asserts.h"
 #include "lib/caught.h"
 #include "unit/wal/rig.h"
 #include "wal/batch.h"
 #include "wal/segment.h"
-
-#include <check.h>
 
 Suite *damage_suite(void);
 

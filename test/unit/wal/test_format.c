@@ -2,12 +2,11 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/reader.h"
+#include "lib/asserts.h"
 #include "wal/batch.h"
 #include "wal/journal.h"
 #include "wal/record.h"
 #include "wal/segment.h"
-
-#include <check.h>
 
 Suite *format_suite(void);
 

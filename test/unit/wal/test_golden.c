@@ -5,11 +5,11 @@
  *   packed   version 1 with packed batches, all kinds of records, and its first segments let go
  *
  * UPDATE=1 writes records.txt anew, and the segments of packed. */
+#include "lib/asserts.h"
 #include "unit/wal/rig.h"
 #include "wal/batch.h"
 #include "wal/segment.h"
 
-#include <check.h>
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,10 +1,9 @@
 /* test_journal.c - writing, marking, rolling over, failing and closing. */
 #include "base/limits.h"
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "unit/wal/rig.h"
 #include "wal/segment.h"
-
-#include <check.h>
 
 Suite *journal_suite(void);
 

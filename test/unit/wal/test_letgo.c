@@ -1,10 +1,9 @@
 /* test_letgo.c - what is not needed is let go, what is needed never: against a naive twin. */
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "unit/wal/twin.h"
 #include "wal/batch.h"
 #include "wal/segment.h"
-
-#include <check.h>
 
 Suite *letgo_suite(void);
 

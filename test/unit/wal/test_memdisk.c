@@ -1,8 +1,7 @@
 /* test_memdisk.c - the disk in memory keeps the contract of the seam, and forgets as a disk does. */
 #include "base/buf.h"
+#include "lib/asserts.h"
 #include "lib/memdisk.h"
-
-#include <check.h>
 
 Suite *memdisk_suite(void);
 

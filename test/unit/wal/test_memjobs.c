@@ -1,8 +1,7 @@
 /* test_memjobs.c - jobs in memory keep the contract of the seam. */
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "lib/memjobs.h"
-
-#include <check.h>
 
 Suite *memjobs_suite(void);
 

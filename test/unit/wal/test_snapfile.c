@@ -3,10 +3,10 @@
 #include "base/hash.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "lib/asserts.h"
 #include "lib/memdisk.h"
 #include "wal/snapfile.h"
 
-#include <check.h>
 #include <stdlib.h>
 
 Suite *snapfile_suite(void);

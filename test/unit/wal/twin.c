@@ -1,9 +1,8 @@
 /* twin.c - a naive twin of a journal that lets go. */
 #include "unit/wal/twin.h"
 
+#include "lib/asserts.h"
 #include "wal/segment.h"
-
-#include <check.h>
 
 /* ---- the list ---------------------------------------------------------------------------------------- */
 
