@@ -35,9 +35,10 @@ void log_start_writer(void);
  * another not even for those. */
 void log_flush(void);
 
-/* Last words: an error line, log_flush(), and the end of the process with that exit code, or by abort(). The
- * calling thread does nothing else meanwhile, and nothing is cleaned up. */
-#define LOG_ABORT (-1)
+#define LOG_ABORT (-1) /* in place of an exit code: by abort() */
+
+/* Last words: an error line, log_flush(), and the end of the process with that exit code. The calling thread
+ * does nothing else meanwhile, and nothing is cleaned up. */
 _Noreturn void log_fatal(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* For what may come very often: true once a second at most. *last_ms is when it was; 0: never yet. */
