@@ -8,26 +8,27 @@ cluster_init "$@"
 [[ -x $BIN/dkv-sim ]] || fail "$BIN has no dkv-sim: build it (make check does)"
 
 # Half a dozen seeds: some hundred connections break in each.
-sim() { "$BIN/dkv-sim" --seed 1 --count 6 "$@"; }
+seeds=6
 
-expect 1 sim --without lookup
-[[ $OUT == *'cannot be ordered'* || $OUT == *'was answered as not applied'* ]] || fail "without its look-up: $OUT"
-say "without its look-up: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
-expect 1 sim --without answers
-[[ $OUT == *'its state is not what the entries'* ]] || fail "without answers in snapshots: $OUT"
-say "without answers in snapshots: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
-expect 1 sim --without compare
-[[ $OUT == *'not linearizable: key "{t}/bank/'* ]] || fail "without compare: $OUT"
-say "without compare: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
-while read -r control rule; do
-    expect 1 sim --without "$control"
-    [[ $OUT =~ rule\ $rule\ is\ broken ]] || fail "without $control: $OUT"
-    say "without $control: $(grep -c '^bad seed' <<<"$OUT") of 6 seeds are bad"
-done <<'END'
-event watch
-fence fence
-lease lock
-cursor (page|session|bound)
-ttl (page|session|bound|ttl)
-END
-expect 0 sim
+is_found_without() { # CONTROL PATTERN
+    local seed code
+    for ((seed = 1; seed <= seeds; seed++)); do
+        code=0
+        OUT=$("$BIN/dkv-sim" --seed "$seed" --count 1 --without "$1" 2>"$DIR/stderr") || code=$?
+        if [[ $code == 1 && $OUT =~ $2 ]]; then
+            say "without $1: found with seed $seed"
+            return
+        fi
+    done
+    fail "without $1 no seed tells '$2'; the last one: $OUT $(<"$DIR/stderr")"
+}
+
+is_found_without lookup 'cannot be ordered|was answered as not applied'
+is_found_without answers 'its state is not what the entries'
+is_found_without compare 'not linearizable: key "[{]t[}]/bank/'
+is_found_without event 'rule watch is broken'
+is_found_without fence 'rule fence is broken'
+is_found_without lease 'rule lock is broken'
+is_found_without cursor 'rule (page|session|bound) is broken'
+is_found_without ttl 'rule (page|session|bound|ttl) is broken'
+expect 0 "$BIN/dkv-sim" --seed 1 --count "$seeds"

@@ -323,7 +323,7 @@ serves_itself() { # NAME KEY
 }
 
 # One field of a flat JSON object on stdin: json_field leader.
-json_field() { sed -nE 's/.*"'"$1"'":("([^"]*)"|([^,}]*)).*/\2\3/p' | head -n 1; }
+json_field() { sed -nE 's/.*"'"$1"'":("([^"]*)"|([^,}]*)).*/\2\3/p;T;q'; }
 
 # "SHARD LEADER COMMIT" per line; LEADER is - when there is none.
 shard_table() {
@@ -381,13 +381,17 @@ cluster_find_keys() {
 
 now_ms() { echo $((${EPOCHREALTIME//[!0-9]/} / 1000)); }
 
-# Try COMMAND every 20 ms until it succeeds.
+# Try COMMAND until it succeeds: every 20 ms, and after a second every 100, for asking takes processor time from others.
 wait_until() { # SECONDS WHAT COMMAND...
-    local deadline=$(($(now_ms) + $1 * 1000)) what=$2
-    shift 2
-    until "$@"; do
-        (($(now_ms) < deadline)) || fail "waited in vain for $what"
-        sleep 0.02
+    local since_us=${EPOCHREALTIME//[!0-9]/} waited_ms
+    until "${@:3}"; do
+        waited_ms=$(((${EPOCHREALTIME//[!0-9]/} - since_us) / 1000))
+        ((waited_ms < $1 * 1000)) || fail "waited in vain for $2"
+        if ((waited_ms < 1000)); then
+            sleep 0.02
+        else
+            sleep 0.1
+        fi
     done
 }
 
