@@ -4,6 +4,8 @@
 #include "base/log.h"
 #include "shard/node_internal.h"
 
+#define ROOM_WHY "the disks of most of its nodes are full or slow"
+
 bool room_stands(struct room_watch *w, uint64_t commit, uint64_t last, uint64_t now_ms)
 {
     if (commit == last || commit != w->commit || w->since_ms == 0) {
@@ -44,16 +46,15 @@ void room_turn(struct node *n, uint64_t now_ms)
         }
     }
     if (n->lacks_room != NULL && was == NULL) {
-        log_warn("event=followers_without_room shard=%u", n->lacks_room->shard);
+        log_warn("event=writes_held_up shard=%u reason=\"" ROOM_WHY "\"", n->lacks_room->shard);
     } else if (n->lacks_room == NULL && was != NULL) {
-        log_info("event=followers_have_room");
+        log_info("event=writes_go_on");
     }
 }
 
 void room_explain(const struct node *n, struct buf *out)
 {
     if (n->lacks_room != NULL) {
-        buf_printf(out, "shard %u takes no writes: the disks of most of its nodes are full or slow",
-                   n->lacks_room->shard);
+        buf_printf(out, "shard %u takes no writes: " ROOM_WHY, n->lacks_room->shard);
     }
 }
