@@ -382,12 +382,13 @@ cluster_find_keys() {
 now_ms() { echo $((${EPOCHREALTIME//[!0-9]/} / 1000)); }
 
 # Try COMMAND until it succeeds: every 20 ms, and after a second every 100, for asking takes processor time from others.
+# With CLOSELY=1 it stays at 20: where the time is measured, or the state soon passes.
 wait_until() { # SECONDS WHAT COMMAND...
     local since_us=${EPOCHREALTIME//[!0-9]/} waited_ms
     until "${@:3}"; do
         waited_ms=$(((${EPOCHREALTIME//[!0-9]/} - since_us) / 1000))
         ((waited_ms < $1 * 1000)) || fail "waited in vain for $2"
-        if ((waited_ms < 1000)); then
+        if ((waited_ms < 1000 || ${CLOSELY:-0})); then
             sleep 0.02
         else
             sleep 0.1
@@ -432,6 +433,6 @@ every_put_is_ok() { # WHAT
 timed() { # COMMAND...
     local begin
     begin=$(now_ms)
-    "$@"
+    CLOSELY=1 "$@"
     TOOK=$(($(now_ms) - begin))
 }
