@@ -24,7 +24,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #define EXIT_ERROR  1
 #define EXIT_CONFIG 2
