@@ -190,5 +190,5 @@ async function checkAlone(path, item) {
     await (alone ? checkAlone : checkPath)(path, item);
   }
   console.log(`${Object.keys(doc.paths).length} paths, ${findings} findings`);
-  process.exitCode = findings === 0 ? 0 : 1;
+  process.exit(findings === 0 ? 0 : 1); // else a connection that is left open would keep it for a minute
 })();
