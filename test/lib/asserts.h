@@ -10,7 +10,8 @@
 
 #define ASSERTS_MARKED 1000u /* in each source file, process and thread */
 
-static inline void asserts_mark(const char *file, int line)
+/* Inlined it would make the compiler take a tenth longer. */
+__attribute__((noinline, unused)) static void asserts_mark(const char *file, int line)
 {
     static _Thread_local unsigned marked;
     if (marked < ASSERTS_MARKED) {
