@@ -135,9 +135,6 @@ awk '/"op":"get"/ && /"outcome":"ok"/ && !/consistency/ && /"id":/ { last = NR }
     }' \
     "$history" >"$DIR/tampered.jsonl"
 expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
-# That went through the judge with sanitizers, as all of test/data/histories do. For the others its verdict is enough.
-judge=${DKV_TEST_LOOK:-$BIN/dkvctl}
-
 # A change that was acknowledged goes from what one watcher heard, between the beginning and the end that its line names:
 # what came with its first answer is before that.
 grep -q '"op":"watch"' "$history" || fail "no watch was whole"
@@ -162,24 +159,24 @@ awk 'function member(text, name) {
     { print }' \
     "$history" "$history" >"$DIR/tampered.jsonl"
 (($(wc -l <"$DIR/tampered.jsonl") + 1 == $(wc -l <"$history"))) || fail "no event to leave out"
-expect 9 "$judge" check "$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 
 # Transfers that were refused had compared the very ids that they found.
 item='\["[^"]*","[^"]*",([0-9]+),[0-9]+\]'
 sed -E 's/"compared":\[[0-9,]*\](,"value":\['"$item,$item"')/"compared":[\2,\3]\1/' "$history" >"$DIR/tampered.jsonl"
-expect 9 "$judge" check "$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 [[ $OUT == 'rule refusal broken'* ]] || fail "$OUT"
 
 # Some transfers that were made are left out, as if they had been refused. The sum is still right.
 awk '!(/"op":"cas"/ && /bank/ && /"outcome":"ok"/ && n++ % 20 >= 18)' \
     "$history" >"$DIR/tampered.jsonl"
-expect 9 "$judge" check "$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 
 # So is the very last one, which no other one builds upon: only a look at the bank tells that it was made.
 awk '/"op":"cas"/ && /bank/ && /"outcome":"ok"/ { last = NR } { line[NR] = $0 }
     END { for (i = 1; i <= NR; i++) if (i != last && i != last - 1) print line[i] }' \
     "$history" >"$DIR/tampered.jsonl"
-expect 9 "$judge" check "$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 
 # The last look at the bank finds nothing, as if all its transfers were lost.
 awk '/"op":"scan"/ && /bank/ { last = NR } { line[NR] = $0 }
@@ -188,7 +185,7 @@ awk '/"op":"scan"/ && /bank/ { last = NR } { line[NR] = $0 }
         for (i = 1; i <= NR; i++) print line[i]
     }' \
     "$history" >"$DIR/tampered.jsonl"
-expect 9 "$judge" check "$DIR/tampered.jsonl"
+expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 
 code=0
 wait "$uncompared" || code=$?

@@ -34,7 +34,7 @@ jumps() { # OFFSET WHAT
     expect_out OK ctl put "$short" "$2" --ttl 3s
     clock_set "$leader" "$1"
     expect_out "$2" ctl get "$short"
-    CLOSELY=1 wait_until 20 "the end of a key" eval '! quiet ctl get "$short"'
+    wait_until 20 "the end of a key" eval '! quiet ctl get "$short"'
     life=$(($(now_ms) - begin))
     ((life >= 3000)) || fail "$2: a key with 3 s to live was gone after $life ms"
     expect_out long ctl get "$key"

@@ -15,6 +15,7 @@ is_found_without() { # CONTROL PATTERN
     for ((seed = 1; seed <= seeds; seed++)); do
         code=0
         OUT=$("$BIN/dkv-sim" --seed "$seed" --count 1 --without "$1" 2>"$DIR/stderr") || code=$?
+        ((code <= 1)) || fail "without $1, seed $seed: exit code $code: $OUT $(<"$DIR/stderr")"
         if [[ $code == 1 && $OUT =~ $2 ]]; then
             say "without $1: found with seed $seed"
             return

@@ -1,5 +1,6 @@
 /* caught.c - see caught.h. A file and not a pipe, so that nobody has to read while lines are written. */
 #include "caught.h"
+
 #include "lib/asserts.h"
 
 #include <stdio.h>

@@ -323,7 +323,7 @@ serves_itself() { # NAME KEY
 }
 
 # One field of a flat JSON object on stdin: json_field leader.
-json_field() { sed -nE 's/.*"'"$1"'":("([^"]*)"|([^,}]*)).*/\2\3/p;T;q'; }
+json_field() { sed -nE 's/.*"'"$1"'":("([^"]*)"|([^,}]*)).*/\2\3/p' | head -n 1; }
 
 # "SHARD LEADER COMMIT" per line; LEADER is - when there is none.
 shard_table() {
@@ -381,18 +381,13 @@ cluster_find_keys() {
 
 now_ms() { echo $((${EPOCHREALTIME//[!0-9]/} / 1000)); }
 
-# Try COMMAND until it succeeds: every 20 ms, and after a second every 100, for asking takes processor time from others.
-# With CLOSELY=1 it stays at 20: where the time is measured, or the state soon passes.
+# Try COMMAND every 20 ms until it succeeds.
 wait_until() { # SECONDS WHAT COMMAND...
-    local since_us=${EPOCHREALTIME//[!0-9]/} waited_ms
-    until "${@:3}"; do
-        waited_ms=$(((${EPOCHREALTIME//[!0-9]/} - since_us) / 1000))
-        ((waited_ms < $1 * 1000)) || fail "waited in vain for $2"
-        if ((waited_ms < 1000 || ${CLOSELY:-0})); then
-            sleep 0.02
-        else
-            sleep 0.1
-        fi
+    local deadline=$(($(now_ms) + $1 * 1000)) what=$2
+    shift 2
+    until "$@"; do
+        (($(now_ms) < deadline)) || fail "waited in vain for $what"
+        sleep 0.02
     done
 }
 
@@ -433,6 +428,6 @@ every_put_is_ok() { # WHAT
 timed() { # COMMAND...
     local begin
     begin=$(now_ms)
-    CLOSELY=1 "$@"
+    "$@"
     TOOK=$(($(now_ms) - begin))
 }
