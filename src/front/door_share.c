@@ -41,6 +41,9 @@ static void conn_count_bytes(struct conn *c)
 {
     struct door *d = c->door;
     size_t bytes = conn_taken_bytes(c);
+    if (c->evicted) {
+        buf_fini(&c->out); /* answers go on coming until its stream is gone */
+    }
     if (bytes < c->taken_bytes) {
         list_remove(&c->taker);
     }

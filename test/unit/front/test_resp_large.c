@@ -480,6 +480,29 @@ START_TEST(of_too_many_half_sent_requests_the_oldest_are_closed)
 }
 END_TEST
 
+/* Answers to writes cannot be put off, and here all come in one turn, before any stream is gone. */
+START_TEST(a_client_that_is_closed_for_its_memory_holds_no_answers_meanwhile)
+{
+    put_large('a');
+    crowd_call(CROWD);
+    router_set_limits(hall.door->router, &(struct router_limits){.memory = 8 * NODE_PART_BYTES_MIN});
+    hall.world->hosts[1].write_ms = 200;
+    for (unsigned i = 0; i < CROWD; i++) {
+        guest_command(&crowd[i], "GETEX a PERSIST");
+    }
+    hall_pass(&hall, 100);
+    while (hall.door->evictions == 0) {
+        ck_assert(world_step(hall.world, 60000));
+    }
+    size_t bytes = 0;
+    for (struct link *item = hall.door->conns.next; item != &hall.door->conns; item = item->next) {
+        bytes += CONTAINER(item, struct conn, link)->out.len;
+    }
+    ck_assert_uint_le(bytes, NODE_PART_BYTES_MIN);
+    crowd_fini(CROWD);
+}
+END_TEST
+
 /* A connection that is gone leaves its requests behind, so they have a bound of their own. */
 START_TEST(long_requests_over_their_bound_are_refused_and_short_ones_taken)
 {
@@ -523,6 +546,7 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, a_value_that_is_too_large_keeps_the_whole_mset_from_being_done);
     tcase_add_test(t, a_full_connection_is_not_read_ahead);
     tcase_add_test(t, of_too_many_half_sent_requests_the_oldest_are_closed);
+    tcase_add_test(t, a_client_that_is_closed_for_its_memory_holds_no_answers_meanwhile);
     tcase_add_test(t, long_requests_over_their_bound_are_refused_and_short_ones_taken);
     suite_add_tcase(s, t);
     t = tcase_create("elsewhere");
