@@ -14,6 +14,7 @@
 #define TXN_OPS_MAX            512u            /* of then and else each; a shard's part of an mput, too */
 #define TXN_MIXED_MAX          256u            /* when puts or deletes are among gets or incrs */
 #define TXN_BYTES_MAX          VALUE_BYTES_MAX /* a body, as encoded; its results no more than that, either */
+#define TXN_RESULT_BYTES       64u             /* the result of any operation but a get takes less */
 #define MGET_KEYS_MAX          SCAN_KEYS_MAX
 #define DELETE_PREFIX_KEYS_MAX 500u
 #define EXPIRE_KEYS_MAX        64u
@@ -104,8 +105,9 @@
 /* one group */
 #define GROUP_INFLIGHT_ENTRIES 8192u /* proposed and not yet committed */
 #define GROUP_INFLIGHT_BYTES   (7u << 20)
-#define NODE_PENDING_MAX       65536u /* requests waiting at a node, all kinds */
-#define NODE_PENDING_PART      3u     /* of --max-memory for their bytes; then only short ones are taken */
+#define GROUP_SCRATCH_BYTES    (16u << 10) /* a larger buffer is freed after use: nothing counts it */
+#define NODE_PENDING_MAX       65536u      /* requests waiting at a node, all kinds */
+#define NODE_PENDING_PART      3u /* of --max-memory for their bytes; then only short ones are taken */
 #define NODE_PART_BYTES_MIN    (64u << 20) /* such a part is never less */
 
 /* journal */

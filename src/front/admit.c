@@ -44,6 +44,25 @@ static bool admit_is_op_adding(const struct txn_op *op)
     return op->kind == TXN_PUT || op->kind == TXN_INCR;
 }
 
+static bool admit_is_op_finding(const struct txn_op *op)
+{
+    return op->kind == TXN_GET;
+}
+
+/* Is there such an operation in either list? */
+static bool admit_has_op(struct slice body, bool (*is_such)(const struct txn_op *op))
+{
+    struct txn_reader r;
+    admit_first_op(&r, body);
+    for (uint32_t i = 0; i < r.counts.then_ops + r.counts.else_ops; i++) {
+        struct txn_op op = txn_next_op(&r);
+        if (is_such(&op)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- sizes -------------------------------------------------------------------------------------------- */
 
 static bool admit_is_within(const struct router *r, const char *what, size_t bytes, uint32_t max,
@@ -157,22 +176,18 @@ uint64_t admit_bytes(const struct request *q)
     return 3 * bytes;
 }
 
-/* Could it make the state larger, by what it writes or by values in its answer, which is remembered? One
- * that only deletes is a way out of a full memory. */
+bool admit_finds_values(const struct request *q)
+{
+    return q->op == OP_TXN ? admit_has_op(q->value, admit_is_op_finding) : q->want_previous;
+}
+
+/* Could it make the state larger, by what it writes or by its answer? One that only deletes is a way out of a
+ * full memory. */
 static bool admit_is_adding(const struct request *q)
 {
-    if (q->op != OP_TXN && q->op != OP_MPUT) {
-        return q->op == OP_PUT || q->op == OP_INCR || q->want_previous;
-    }
-    struct txn_reader r;
-    admit_first_op(&r, q->value);
-    for (uint32_t i = 0; i < r.counts.then_ops + r.counts.else_ops; i++) {
-        struct txn_op op = txn_next_op(&r);
-        if (admit_is_op_adding(&op) || op.kind == TXN_GET) {
-            return true;
-        }
-    }
-    return false;
+    bool has_ops = q->op == OP_TXN || q->op == OP_MPUT;
+    bool puts = has_ops ? admit_has_op(q->value, admit_is_op_adding) : q->op == OP_PUT || q->op == OP_INCR;
+    return puts || admit_finds_values(q);
 }
 
 /* Whoever clears up may want a lock for that. This one is among those that are pending. */

@@ -21,6 +21,9 @@ bool admit_fits(const struct router *r, struct slice key, struct slice value, st
 
 bool admit_is_new_lock(const struct request *q); /* one that is kept adds nothing */
 
+/* Its answer may have values of the store, and is remembered with them. Bodies are checked ones. */
+bool admit_finds_values(const struct request *q);
+
 /* About what a write will take at most: in the log, in the state, and among the last changes that watchers
  * see. */
 uint64_t admit_bytes(const struct request *q);

@@ -68,11 +68,19 @@ static bool keyed_was_crowded_out(const struct router_call *call)
            replica_status(r)->ready && !replica_status(r)->transferring;
 }
 
+/* It is told a long answer that it cannot have caused, and for which nobody has kept room. */
+static bool keyed_is_impostor(const struct replica_write *op)
+{
+    return op->result.repeated && !op->finds_values && op->result.value.len > TXN_OPS_MAX * TXN_RESULT_BYTES;
+}
+
 static void keyed_on_written(struct replica_write *op, dkv_err err)
 {
     struct router_call *call = CONTAINER(op, struct router_call, write);
     const char *why = explain_refusal(err);
-    if (err == DKV_OK) {
+    if (err == DKV_OK && keyed_is_impostor(op)) {
+        router_fail(call, DKV_BAD_REQUEST, "another write has had this identity");
+    } else if (err == DKV_OK) {
         keyed_answer_write(call);
     } else if (err == DKV_UNKNOWN) {
         router_fail(call, DKV_UNKNOWN, "the write is in the log, but was not seen to commit in time");
@@ -100,6 +108,7 @@ static void keyed_write_here(struct router_call *call, struct replica *replica)
         .command = command,
         .queue_deadline_ms = call->patience_ms,
         .deadline_ms = call->deadline_ms,
+        .finds_values = admit_finds_values(&call->request),
         .cb = keyed_on_written,
     };
     router_enter(call, STAGE_WRITE);
@@ -171,7 +180,8 @@ void keyed_go(struct router_call *call)
 
 void keyed_route(struct router_call *call)
 {
-    if (admit_level(call) && place_find(call) && admit_sizes(call) && outage_admit(call)) {
+    if (admit_level(call) && place_find(call) && admit_sizes(call) && outage_admit(call) &&
+        finds_admit(call)) {
         keyed_go(call);
     }
 }

@@ -17,6 +17,8 @@ libfront_a_SOURCES = \
 	src/front/everyone.h \
 	src/front/explain.c \
 	src/front/explain.h \
+	src/front/finds.c \
+	src/front/finds.h \
 	src/front/gather.c \
 	src/front/gather.h \
 	src/front/http.c \

@@ -43,6 +43,7 @@ struct router *router_new(const struct router_config *config)
     list_init(&r->waiting);
     list_init(&r->pages);
     list_init(&r->looks);
+    list_init(&r->finds.waiting);
     watches_init(&r->watches);
     once_init(&r->once, config->identity);
     r->doc = pack_doc_new();
@@ -117,6 +118,7 @@ void router_answer(struct router_call *call, struct reply *reply)
         return;
     }
     outage_note(call, reply);
+    finds_end(call);
     if (!call->request.forwarded && call->request.op != OP_READ_INDEX) {
         reply->log_time = 0; /* no business of clients */
     }
@@ -475,6 +477,7 @@ void router_submit(struct router *r, struct router_call *call)
     call->attempts = 0;
     call->begun = false;
     call->tries_leader = false;
+    call->finds = false;
     call->strays = 0;
     call->asked_us = node_clock_us(r->config.node);
     call->came_ms = now;
@@ -579,6 +582,7 @@ bool router_turn(struct router *r)
         list_detach(&r->waiting, &now);
         router_run(r, &now);
     }
+    finds_turn(r);
     list_detach(&r->fresh, &now);
     router_run(r, &now);
     router_run_lengthy(r, &r->looks); /* does not wait behind what keeps the node busy */
@@ -596,6 +600,7 @@ bool router_has_fresh(const struct router *r)
 uint64_t router_deadline(const struct router *r)
 {
     uint64_t at = deadline_earlier(r->retry_ms, watches_deadline(&r->watches));
+    at = deadline_earlier(at, finds_deadline(&r->finds));
     bool idle = list_empty(&r->fresh) && list_empty(&r->pages) && list_empty(&r->looks);
     return idle ? at : 0;
 }

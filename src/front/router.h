@@ -56,6 +56,7 @@ struct router_call {
     uint64_t bytes;       /* counted in the router's */
     bool begun;           /* a transfer or replacement: it is on its way */
     bool tries_leader;    /* its end tells whether its shard has one (front/outage.h) */
+    bool finds;           /* it counts among the writes that answer with values (front/finds.h) */
     unsigned strays;      /* a read: other nodes asked because the replica here could not answer */
     bool in_doubt;        /* a write with an identity: a copy of it may have been applied */
     struct numbered own;  /* a write, if this node gave it its identity */

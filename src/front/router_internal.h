@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/spares.h"
 #include "front/detour.h"
+#include "front/finds.h"
 #include "front/once.h"
 #include "front/outage.h"
 #include "front/request_log.h"
@@ -48,6 +49,7 @@ struct router {
     struct pack_doc *doc;
     struct spares guests; /* memory for requests of other nodes */
     struct once once;
+    struct finds finds;
     struct detour detours[SHARDS_MAX + 1];
     struct outage outages[SHARDS_MAX + 1];
     uint32_t asked[SHARDS_MAX + 1]; /* where router_any_replica() and watches begin */

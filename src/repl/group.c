@@ -184,8 +184,12 @@ bool group_next(struct group *g, struct effect *out)
     ensure(!g->vote_open); /* group_saved_in() was forgotten */
     ensure(!g->run_open);
     ensure(!g->install_open);
-    return group_next_vote(g, out) || group_next_install(g, out) || group_next_entries(g, out) ||
-           group_next_send(g, out) || group_next_apply(g, out) || group_next_role(g, out);
+    if (group_next_vote(g, out) || group_next_install(g, out) || group_next_entries(g, out) ||
+        group_next_send(g, out) || group_next_apply(g, out) || group_next_role(g, out)) {
+        return true;
+    }
+    buf_reset_within(&g->body, GROUP_SCRATCH_BYTES);
+    return false;
 }
 
 void group_saved_in(struct group *g, uint64_t batch)

@@ -123,6 +123,9 @@ static void replica_on_apply(struct replica *r, uint64_t index, const struct ent
     }
     journal_set_commit(r->config.journal, r->config.group.id, index);
     replica_answer_writes(r, index, e->term, &result);
+    if (r->image.state != NULL) {
+        state_end_result(r->image.state);
+    }
 }
 
 dkv_err replica_catch_up(const struct replica *r, struct image *image, uint64_t least)
@@ -234,6 +237,7 @@ static void replica_on_role(struct replica *r, uint64_t now_ms)
         replica_fail_writes(&r->queue, DKV_NOT_LEADER);
     }
     if (is->ready && (!was.ready || was.term != is->term)) {
+        r->overdue = 0;
         r->leads_since_ms = now_ms;
         r->leads_from = image_log_time(&r->image);
         log_info("event=leader shard=%u term=%llu index=%llu", r->config.group.id,

@@ -62,6 +62,8 @@ struct replica_write {
                                the replica's to set */
     uint64_t queue_deadline_ms; /* in: to be proposed by */
     uint64_t deadline_ms;       /* in: to be answered by */
+    bool finds_values; /* in: its answer may be long. If it is in the log and not applied at its deadline, no
+                          more is proposed until it is: nobody else counts it any longer */
     replica_write_cb cb;        /* in */
     struct state_result result; /* out: DKV_OK only */
     uint64_t log_time;          /* out: of the shard at the answer, ms; with DKV_OK and DKV_TOO_LATE */

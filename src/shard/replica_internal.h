@@ -67,6 +67,7 @@ struct replica {
     struct replica_write expire; /* of what is due, by the leader alone */
     uint64_t expire_not_before;  /* the next one */
     struct link late;            /* writes that are answered "too late" when it is applied */
+    uint64_t overdue;            /* index of this term's last write that finds values and was given up */
     struct buf scratch;          /* encoded commands of one proposal */
 
     struct image *installing; /* during replica_install(): what to take over */

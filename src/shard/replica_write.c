@@ -318,11 +318,18 @@ static bool replica_propose(struct replica *r, uint64_t now_ms)
     replica_sift(r, log_time, &refused);
     size_t n = replica_gather(r, log_time, slices, ops);
     bool any = replica_propose_some(r, now_ms, ops, slices, n) > 0 || !list_empty(&refused);
+    buf_reset_within(&r->scratch, GROUP_SCRATCH_BYTES);
     replica_answer_refused(r, now_ms, &refused); /* a caller that tries again joins the queue */
     return any;
 }
 
 /* ---- turns and deadlines ------------------------------------------------------------------------------- */
+
+static bool replica_may_propose(const struct replica *r)
+{
+    return r->status.ready && !r->status.transferring && !replica_is_choked(r) &&
+           r->status.applied >= r->overdue;
+}
 
 void replica_turn(struct replica *r, uint64_t now_ms)
 {
@@ -346,8 +353,7 @@ void replica_turn(struct replica *r, uint64_t now_ms)
             replica_expire_backlog(r, now_ms);
         }
     }
-    while (r->status.ready && !r->status.transferring && !list_empty(&r->queue) && !replica_is_choked(r) &&
-           replica_propose(r, now_ms)) {
+    while (!list_empty(&r->queue) && replica_may_propose(r) && replica_propose(r, now_ms)) {
         any = true;
     }
     if (any) {
@@ -355,8 +361,16 @@ void replica_turn(struct replica *r, uint64_t now_ms)
     }
 }
 
-static void sweep_writes(struct link *list, uint64_t now_ms, bool queued)
+static void replica_note_overdue(struct replica *r, const struct replica_write *op)
 {
+    if (op->finds_values && op->index > r->overdue && op->term == r->status.term) {
+        r->overdue = op->index;
+    }
+}
+
+static void sweep_writes(struct replica *r, uint64_t now_ms, bool queued)
+{
+    struct link *list = queued ? &r->queue : &r->proposed;
     struct link late;
     struct link *next;
     list_init(&late);
@@ -367,6 +381,7 @@ static void sweep_writes(struct link *list, uint64_t now_ms, bool queued)
         if (now_ms >= deadline) {
             list_remove(item);
             list_push(&late, item);
+            replica_note_overdue(r, op);
         }
     }
     replica_fail_writes(&late, queued ? DKV_UNAVAILABLE : DKV_UNKNOWN);
@@ -374,6 +389,6 @@ static void sweep_writes(struct link *list, uint64_t now_ms, bool queued)
 
 void replica_sweep_writes(struct replica *r, uint64_t now_ms)
 {
-    sweep_writes(&r->queue, now_ms, true);
-    sweep_writes(&r->proposed, now_ms, false);
+    sweep_writes(r, now_ms, true);
+    sweep_writes(r, now_ms, false);
 }

@@ -55,8 +55,6 @@ _Static_assert(ANSWERS_HEAD_BYTES + ANSWERS_SLOT_BYTES * CLIENT_ANSWERS_MAX <= R
 #define ANSWERS_FORGET_MAX 64u
 #define ANSWERS_SWEEP_MAX  4u
 
-#define ANSWERS_SCRATCH_KEPT 65536u /* memory of a larger one is given back */
-
 struct answers_head {
     uint64_t lowest;  /* unanswered */
     uint64_t time;    /* log time of the last thing the client did here */
@@ -181,7 +179,7 @@ static struct answers_slot answers_read_slot(const struct answers_one *one, uint
 static uint8_t *answers_put(struct answers *c, struct slice key)
 {
     struct record *r = buf_ok(&c->scratch) ? record_new(key, buf_slice(&c->scratch)) : NULL;
-    buf_reset_within(&c->scratch, ANSWERS_SCRATCH_KEPT);
+    buf_reset_within(&c->scratch, GROUP_SCRATCH_BYTES);
     if (r == NULL) {
         return NULL;
     }

@@ -4,8 +4,6 @@
 #include "base/limits.h"
 #include "proto/txn.h"
 
-#define APPLY_ANSWER_KEPT 65536u /* memory of a larger answer is given back with the next command */
-
 /* ---- what is refused before anything is looked at ---------------------------------------------------- */
 
 /* The limits are constants, not flags: each replica must come to the same answer. */
@@ -197,6 +195,11 @@ static void apply_version_2(struct apply *a)
 
 /* ---- both -------------------------------------------------------------------------------------------- */
 
+void state_end_result(struct state *s)
+{
+    buf_reset_within(&s->answer, GROUP_SCRATCH_BYTES);
+}
+
 void state_apply(struct state *s, uint64_t index, const struct command *c, struct state_result *out)
 {
     ensure(index > s->index);
@@ -204,7 +207,7 @@ void state_apply(struct state *s, uint64_t index, const struct command *c, struc
     *out = (struct state_result){0};
     struct apply a = {.s = s, .c = c, .index = index, .out = out};
     a.now = c->log_time > s->log_time ? c->log_time : s->log_time;
-    buf_reset_within(&s->answer, APPLY_ANSWER_KEPT);
+    state_end_result(s);
     if (c->version < 2) {
         apply_version_1(&a);
     } else {

@@ -30,10 +30,9 @@ struct step {
     uint64_t expires;    /* the one before */
 };
 
-#define PLAN_SLOTS  1024u /* a power of two, and at least half of them are empty */
-#define PLAN_RESULT 64u   /* a result without a value takes less */
+#define PLAN_SLOTS 1024u /* a power of two, and at least half of them are empty */
 _Static_assert(2 * TXN_OPS_MAX <= PLAN_SLOTS, "the longest list does not fit the index of a plan");
-_Static_assert(TXN_BYTES_MAX / PLAN_RESULT >= TXN_OPS_MAX, "results without values could be too long");
+_Static_assert(TXN_BYTES_MAX / TXN_RESULT_BYTES >= TXN_OPS_MAX, "results without values could be too long");
 
 struct plan {
     struct apply *a;

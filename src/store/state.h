@@ -53,6 +53,9 @@ struct state_result {
  * missing key has id and version 0. */
 void state_apply(struct state *s, uint64_t index, const struct command *c, struct state_result *out);
 
+/* The value of the last result is needed no more: the memory of a long one is given back. */
+void state_end_result(struct state *s);
+
 /* An entry without a command was applied: only the index moves. */
 void state_skip(struct state *s, uint64_t index);
 

@@ -12,6 +12,7 @@ Suite *disks_suite(void);
 Suite *drift_suite(void);
 Suite *door_suite(void);
 Suite *elections_suite(void);
+Suite *finds_suite(void);
 Suite *flood_suite(void);
 Suite *follower_suite(void);
 Suite *many_suite(void);
