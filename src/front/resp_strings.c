@@ -221,6 +221,10 @@ enum told resp_append_tell(struct resp_ask *a, const struct reply *reply, const 
     if (!resp_may_repeat(a, out)) {
         return TOLD;
     }
+    if (q->op == OP_PUT) {
+        *q = (struct request){.op = OP_GET, .key = q->key};
+        return TOLD_ASK;
+    }
     struct resp_args args = a->args;
     buf_reset(value);
     buf_put(value, value_unmarked(reply->value));
@@ -232,7 +236,6 @@ enum told resp_append_tell(struct resp_ask *a, const struct reply *reply, const 
         .condition = CONDITION_ID,
         .condition_number = reply->id,
         .ttl_ms = TTL_KEEP,
-        .want_previous = true,
     };
     if (!buf_ok(value)) {
         resp_put_error(out, "OOM", slice_str("out of memory"));
