@@ -1,11 +1,11 @@
 /* finds.c - see finds.h. */
 #include "front/finds.h"
 
-#include "base/deadline.h"
 #include "front/admit.h"
 #include "front/router_internal.h"
 
-#define FINDS_SPARE 8u /* beyond the room, for shards that have none under way */
+#define FINDS_SPARE   8u  /* beyond the room, for shards that have none under way */
+#define FINDS_LOOK_MS 10u /* while some wait and none ends */
 
 /* Writes of this node that may be under way. Half, for what has just ended is not yet in the memory's sum. */
 static uint64_t finds_room(const struct router *r)
@@ -15,76 +15,94 @@ static uint64_t finds_room(const struct router *r)
     return free_bytes / 2 / node_map(r->config.node)->node_count / VALUE_BYTES_MAX;
 }
 
+static bool finds_is_silent(const struct router *r, const struct finds_shard *s, uint64_t now_ms)
+{
+    return s->is_awaited && now_ms - s->since_ms >= r->config.election_ms;
+}
+
+/* Those under way to shards that are silent. */
+static uint64_t finds_stuck(const struct router *r, uint64_t now_ms)
+{
+    uint64_t n = 0;
+    for (uint32_t shard = 1; shard < node_map(r->config.node)->shard_count; shard++) {
+        const struct finds_shard *s = &r->finds.shards[shard];
+        n += finds_is_silent(r, s, now_ms) ? s->under_way : 0;
+    }
+    return n;
+}
+
 /* False: there is no room for it. */
 static bool finds_begin(struct router_call *call, uint64_t room)
 {
     struct finds *f = &call->router->finds;
-    uint32_t *of_shard = &f->of[call->shard];
-    call->finds = *of_shard + f->all < room + (*of_shard == 0 ? FINDS_SPARE : 0);
-    *of_shard += call->finds;
-    f->all += call->finds;
-    return call->finds;
-}
-
-/* The time that it may wait for a leader is kept for that. */
-static uint64_t finds_patience(const struct router_call *call)
-{
-    return call->patience_ms - call->came_ms;
-}
-
-static uint64_t finds_wait_end(const struct router_call *call)
-{
-    return call->deadline_ms - finds_patience(call);
-}
-
-static void finds_wait(struct router_call *call)
-{
-    struct finds *f = &call->router->finds;
-    f->look_ms = deadline_earlier(finds_deadline(f), finds_wait_end(call));
-    list_push(&f->waiting, &call->link);
+    struct finds_shard *s = &f->shards[call->shard];
+    if (s->under_way + f->under_way >= room + (s->under_way == 0 ? FINDS_SPARE : 0)) {
+        return false;
+    }
+    if (!s->is_awaited) {
+        s->is_awaited = true;
+        s->since_ms = router_now(call->router);
+    }
+    s->under_way++;
+    f->under_way++;
+    call->finds = true;
+    return true;
 }
 
 bool finds_admit(struct router_call *call)
 {
+    struct router *r = call->router;
     if (call->finds || call->request.forwarded || !admit_finds_values(&call->request) ||
-        finds_begin(call, finds_room(call->router))) {
+        finds_begin(call, finds_room(r))) {
         return true;
     }
-    finds_wait(call);
+    call->patience_ms = call->came_ms + (call->deadline_ms - call->came_ms) / WRITE_PATIENCE_PART;
+    list_push(&r->finds.waiting, &call->link);
+    r->finds.look_ms = 0;
     return false;
 }
 
-void finds_end(struct router_call *call)
+void finds_end(struct router_call *call, const struct reply *reply)
 {
     struct finds *f = &call->router->finds;
-    if (call->finds) {
-        f->of[call->shard]--;
-        f->all--;
-        f->look_ms = 0;
+    if (!call->finds) {
+        return;
+    }
+    struct finds_shard *s = &f->shards[call->shard];
+    s->under_way--;
+    f->under_way--;
+    f->look_ms = 0;
+    if (reply->err != DKV_UNAVAILABLE && reply->err != DKV_UNKNOWN) {
+        s->is_awaited = s->under_way > 0;
+        s->since_ms = router_now(call->router);
     }
 }
 
 void finds_turn(struct router *r)
 {
-    uint64_t due_ms = finds_deadline(&r->finds);
-    if (due_ms == UINT64_MAX || (router_now(r) < due_ms && !r->stopped)) {
+    struct finds *f = &r->finds;
+    if (list_empty(&f->waiting) || (router_now(r) < f->look_ms && !r->stopped)) {
         return;
     }
     uint64_t now_ms = router_now(r);
     uint64_t room = finds_room(r);
+    uint64_t stuck = finds_stuck(r, now_ms);
     struct link waiting;
     struct link *item;
-    list_detach(&r->finds.waiting, &waiting);
+    f->look_ms = now_ms + FINDS_LOOK_MS;
+    list_detach(&f->waiting, &waiting);
     while ((item = list_pop(&waiting)) != NULL) {
         struct router_call *call = CONTAINER(item, struct router_call, link);
-        if (r->stopped || finds_begin(call, room)) {
-            call->patience_ms = deadline_earlier(now_ms + finds_patience(call), call->deadline_ms);
+        const struct finds_shard *s = &f->shards[call->shard];
+        bool is_stuck = s->under_way > 0 && finds_is_silent(r, s, now_ms);
+        if (r->stopped || finds_begin(call, is_stuck ? room : room + stuck)) {
             list_push(&r->fresh, &call->link);
-        } else if (now_ms >= finds_wait_end(call)) {
+        } else if (now_ms >= call->patience_ms) {
             router_fail_unavailable(call,
-                                    "more writes ask for values than --max-memory has room for at a time");
+                                    "earlier writes that return values have not ended, and --max-memory "
+                                    "has no room for more");
         } else {
-            finds_wait(call);
+            list_push(&f->waiting, &call->link);
         }
     }
 }

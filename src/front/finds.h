@@ -5,8 +5,9 @@
  * So each such write counts as if it found all that it may, and those without room wait for others to end:
  *
  *   the room of a node   half of its free memory, divided by the number of nodes, which all do the same
- *   of one shard         no more than is left of that, so that one without a quorum cannot take it all
- *                        (dynamic thresholds: Choudhury and Hahne 1998); but one write, for a few shards
+ *   a shard has          no more than is left of that (dynamic thresholds: Choudhury and Hahne 1998);
+ *                        but one write, as far as a few spare places go
+ *   a silent shard       has answered none for an election timeout: it takes no room from the others
  *
  * They wait at the node that was asked, before they get its identity, which can then disown the answers of
  * those that have ended. Whether the memory is full is still for the leader to say (admit.h). One whose time
@@ -21,22 +22,29 @@
 
 #include <stdint.h>
 
+struct reply;
 struct router;
 struct router_call;
 
+struct finds_shard {
+    uint32_t under_way;
+    bool is_awaited;   /* it has answered none */
+    uint64_t since_ms; /* since then */
+};
+
 struct finds {
-    uint32_t all;                /* under way */
-    uint32_t of[SHARDS_MAX + 1]; /* the same, by shard */
-    struct link waiting;         /* the oldest first */
-    uint64_t look_ms;            /* when one of them may go, or has waited enough */
+    uint32_t under_way;
+    struct link waiting; /* the oldest first */
+    uint64_t look_ms;    /* when they are looked at next */
+    struct finds_shard shards[SHARDS_MAX + 1];
 };
 
 /* The call has found its shard, and its body is checked. False: it waits, and is routed again or answered
- * DKV_UNAVAILABLE when little of its time is left. */
+ * DKV_UNAVAILABLE while its client can still ask elsewhere. */
 bool finds_admit(struct router_call *call);
 
 /* Any call ends so. */
-void finds_end(struct router_call *call);
+void finds_end(struct router_call *call, const struct reply *reply);
 
 /* Those that may go now join the router's fresh calls; when that is next. */
 void finds_turn(struct router *r);

@@ -71,7 +71,8 @@ static bool keyed_was_crowded_out(const struct router_call *call)
 /* It is told a long answer that it cannot have caused, and for which nobody has kept room. */
 static bool keyed_is_impostor(const struct replica_write *op)
 {
-    return op->result.repeated && !op->finds_values && op->result.value.len > TXN_OPS_MAX * TXN_RESULT_BYTES;
+    size_t most = (size_t)TXN_OPS_MAX * TXN_RESULT_BYTES; /* of an answer without values */
+    return op->result.repeated && !op->finds_values && op->result.value.len > most;
 }
 
 static void keyed_on_written(struct replica_write *op, dkv_err err)

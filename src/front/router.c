@@ -118,7 +118,7 @@ void router_answer(struct router_call *call, struct reply *reply)
         return;
     }
     outage_note(call, reply);
-    finds_end(call);
+    finds_end(call, reply);
     if (!call->request.forwarded && call->request.op != OP_READ_INDEX) {
         reply->log_time = 0; /* no business of clients */
     }
@@ -464,7 +464,7 @@ static void router_route(struct router_call *call)
  * and then does not know. */
 static uint64_t router_patience(const struct router *r, const struct request *q, uint64_t time_ms)
 {
-    uint64_t most = op_is_write(q->op) ? time_ms / 4 : time_ms;
+    uint64_t most = op_is_write(q->op) ? time_ms / WRITE_PATIENCE_PART : time_ms;
     return most < r->config.election_ms ? most : r->config.election_ms;
 }
 

@@ -17,7 +17,8 @@
 #include "front/tally.h"
 #include "front/watch.h"
 
-#define PARTS_WAIT_MS 1000u
+#define PARTS_WAIT_MS       1000u
+#define WRITE_PATIENCE_PART 4u /* of its time at most a write waits before it is sent: router_patience() */
 
 /* What the log was told of the node's health. */
 struct health_told {
@@ -36,11 +37,12 @@ struct router {
     struct link pages; /* calls that take long to answer, and could be now: reads, */
     struct link looks; /* and what is asked of the node itself */
     uint32_t pending;
-    uint32_t parts;         /* of other calls, among them (gather.h) */
-    uint64_t pending_bytes; /* that the writes among them will take */
-    uint32_t pending_locks; /* new ones among them */
-    uint64_t message_bytes; /* that are kept of them as they came */
-    uint64_t refused_bytes; /* that the last put would have added, if there was no memory for it */
+    uint32_t parts;          /* of other calls, among them (gather.h) */
+    uint64_t gathered_bytes; /* that scans and mgets may have kept of their answers */
+    uint64_t pending_bytes;  /* that the writes among them will take */
+    uint32_t pending_locks;  /* new ones among them */
+    uint64_t message_bytes;  /* that are kept of them as they came */
+    uint64_t refused_bytes;  /* that the last put would have added, if there was no memory for it */
     enum memory_level memory_level;
     struct health_told health;
     bool changed;

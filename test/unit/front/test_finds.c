@@ -162,7 +162,7 @@ START_TEST(many_shards_have_no_more_room_than_few)
         submit(i, 1, q);
     }
     router_turn(world->hosts[1].router);
-    ck_assert_uint_le(world->hosts[1].router->finds.all, MEMORY_BYTES / VALUE_BYTES_MAX);
+    ck_assert_uint_le(world->hosts[1].router->finds.under_way, MEMORY_BYTES / VALUE_BYTES_MAX);
     await_all();
     ck_assert_uint_eq(ended_as(DKV_OK), WRITES);
 }
@@ -182,6 +182,33 @@ START_TEST(those_that_wait_outlast_a_frozen_leader)
     const struct router_call *last = &writes[WRITES - 1].call;
     ck_assert_uint_gt(last->patience_ms, last->stage_ms); /* it could have waited for yet another leader */
     ck_assert_uint_eq(ended_as(DKV_OK), WRITES);
+}
+END_TEST
+
+static bool has_quorum_without_4_and_5(uint32_t shard)
+{
+    const struct map_shard *s = map_shard(world->map, shard);
+    return map_replica_on(s, 4) == NULL || map_replica_on(s, 5) == NULL;
+}
+
+/* Writes to those are in doubt, and keep their places until their deadlines. */
+START_TEST(shards_without_a_quorum_leave_room_for_the_others)
+{
+    static char others[WRITES][16];
+    begin(5, WRITES);
+    world->hosts[4].pause_until = world->hosts[5].pause_until = world->now_ms + 8000;
+    for (unsigned i = 0; i < WRITES; i++) {
+        struct request q = put(key_in(world, i + 1, others[i]), "small");
+        q.want_previous = true;
+        q.timeout_ms = 30000;
+        submit(i, 1, q);
+    }
+    pass_ms(world, 5000);
+    ck_assert_uint_gt(world->hosts[1].router->finds.under_way, MEMORY_BYTES / VALUE_BYTES_MAX / 3);
+    for (unsigned i = 0; i < WRITES; i++) {
+        ck_assert(!has_quorum_without_4_and_5(i + 1) || (writes[i].done && writes[i].reply.err == DKV_OK));
+    }
+    await_all();
 }
 END_TEST
 
@@ -266,6 +293,7 @@ START_TEST(a_shard_keeps_no_buffer_of_a_large_value)
 }
 END_TEST
 
+/* It hears so while its client can still ask elsewhere, though nothing else happens. */
 START_TEST(one_that_has_waited_in_vain_is_not_applied)
 {
     begin(1, 2);
@@ -277,9 +305,8 @@ START_TEST(one_that_has_waited_in_vain_is_not_applied)
         submit(i, 1, q);
     }
     router_turn(world->hosts[1].router);
-    ck_assert_uint_le(router_deadline(world->hosts[1].router),
-                      world->now_ms + q.timeout_ms - WORLD_ELECTION_MS);
-    pass_ms(world, q.timeout_ms - WORLD_ELECTION_MS + 1);
+    ck_assert_uint_le(router_deadline(world->hosts[1].router), world->now_ms + q.timeout_ms / 4);
+    pass_ms(world, q.timeout_ms / 4 + 20);
     const struct asked *last = &writes[WRITES - 1];
     ck_assert_int_eq(last->reply.err, DKV_UNAVAILABLE);
     ck_assert_msg(strstr(last->detail, "--max-memory") != NULL, "%s", last->detail);
@@ -300,13 +327,13 @@ START_TEST(those_that_wait_are_answered_when_the_node_stops)
         submit(i, 1, touch(1));
     }
     router_turn(r);
-    uint32_t under_way = r->finds.all;
+    uint32_t under_way = r->finds.under_way;
     ck_assert_uint_lt(under_way, WRITES);
     router_stop(r);
     router_turn(r);
     ck_assert_uint_eq(ended_as(DKV_UNAVAILABLE), WRITES - under_way);
     await_all();
-    ck_assert_uint_eq(r->finds.all, 0);
+    ck_assert_uint_eq(r->finds.under_way, 0);
 }
 END_TEST
 
@@ -322,6 +349,7 @@ Suite *finds_suite(void)
     tcase_add_test(t, one_shard_leaves_room_for_the_others);
     tcase_add_test(t, many_shards_have_no_more_room_than_few);
     tcase_add_test(t, those_that_wait_outlast_a_frozen_leader);
+    tcase_add_test(t, shards_without_a_quorum_leave_room_for_the_others);
     tcase_add_test(t, short_timeouts_do_not_fill_the_log_of_a_shard_that_stands_still);
     tcase_add_loop_test(t, one_that_was_given_up_holds_up_no_later_term, 0, 2);
     tcase_add_test(t, a_long_answer_is_repeated_only_to_a_write_that_asks_for_values);
