@@ -108,6 +108,7 @@
 #define GROUP_SCRATCH_BYTES    (16u << 10) /* a larger buffer is freed after use: nothing counts it */
 #define NODE_PENDING_MAX       65536u      /* requests waiting at a node, all kinds */
 #define NODE_PENDING_PART      3u /* of --max-memory for their bytes; then only short ones are taken */
+#define GATHER_MEMORY_PART     8u /* the same for answers that scans and mgets are putting together */
 #define NODE_PART_BYTES_MIN    (64u << 20) /* such a part is never less */
 
 /* journal */

@@ -10,6 +10,7 @@
 #define GATHER_SLOW_MS     5u          /* a part that takes so long has waited for something */
 #define GATHER_LARGE_BYTES (32u << 10) /* of an answer */
 #define GATHER_GROWTH      3u          /* more parts for each such one */
+#define GATHER_KEPT_BYTES  (SCAN_BYTES_MAX + KEY_BYTES_MAX + VALUE_BYTES_MAX) /* by a scan or mget, at most */
 
 struct part {
     struct router_call call;
@@ -26,6 +27,8 @@ struct gather {
     uint32_t next;    /* the first part that was not asked */
     uint32_t asked;   /* parts on their way */
     uint32_t answers; /* good ones */
+    uint64_t bytes;   /* its part of the router's gathered_bytes */
+    bool is_crowded;  /* there was no room for an answer */
     bool repeated;    /* all of them were to second copies */
 };
 
@@ -72,8 +75,11 @@ static void gather_answer(struct gather *g)
 static void gather_finish(struct gather *g)
 {
     struct router_call *call = g->call;
+    call->router->gathered_bytes -= g->bytes;
     bool has_time = router_now(call->router) < call->patience_ms && !call->router->stopped;
-    if (has_time && !call->abandoned && promise_is_too_old(call)) {
+    if (g->is_crowded) {
+        router_fail(call, DKV_LIMIT, "too many long answers are being put together at this node");
+    } else if (has_time && !call->abandoned && promise_is_too_old(call)) {
         call->promise.made = false;
         router_wait(call);
     } else {
@@ -81,6 +87,27 @@ static void gather_finish(struct gather *g)
     }
     g->rules->release(g->ctx);
     mem_free(g);
+}
+
+/* Room to keep so much more of an answer. Above half of the node's bound it is all that may still come or
+ * nothing, or many would have half of their answers, and none could end. */
+static bool gather_make_room(struct gather *g, size_t more)
+{
+    struct router *r = g->call->router;
+    if (g->call->request.op != OP_SCAN && g->call->request.op != OP_MGET) {
+        return true;
+    }
+    uint64_t most = router_memory_part(r, GATHER_MEMORY_PART);
+    uint64_t bytes = g->bytes + more;
+    if (bytes > GATHER_KEPT_BYTES || (bytes > SHORT_BYTES && r->gathered_bytes > most / 2)) {
+        bytes = GATHER_KEPT_BYTES;
+    }
+    if (bytes > g->bytes && bytes > SHORT_BYTES && r->gathered_bytes - g->bytes + bytes > most) {
+        return false;
+    }
+    r->gathered_bytes += bytes - g->bytes;
+    g->bytes = bytes;
+    return true;
 }
 
 static void gather_add(struct gather *g, const struct router_call *part, const struct reply *reply)
@@ -123,7 +150,8 @@ static void gather_on_part(struct router_call *call, const struct reply *reply)
     g->asked--;
     call->router->parts--;
     gather_add(g, call, reply);
-    if (!g->rules->take(g->ctx, part->index, reply)) {
+    g->is_crowded = g->is_crowded || !gather_make_room(g, reply->value.len);
+    if (g->is_crowded || !g->rules->take(g->ctx, part->index, reply)) {
         g->next = g->n;
     }
     if (g->next < g->n && g->asked < width) {

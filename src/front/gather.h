@@ -6,7 +6,8 @@
  * slow, so few would make many shards take many times as long as one: a part that was waited for and brought
  * little is followed by several, as long as all calls of this node have no more than GATHER_PARTS_WIDE on
  * their way (more would wait for each other). A read whose first parts have become older than it asked for is
- * routed anew, as long as its patience lasts. */
+ * routed anew, as long as its patience lasts. What all scans and mgets of a node have kept of their answers
+ * has a bound, and a long one that finds no room ends as DKV_LIMIT. */
 #ifndef DKV_FRONT_GATHER_H
 #define DKV_FRONT_GATHER_H
 

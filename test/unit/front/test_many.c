@@ -547,6 +547,45 @@ START_TEST(bodies_over_their_limits_are_refused_with_the_limits)
 }
 END_TEST
 
+/* They take turns, so each has half an answer before any has a whole one. */
+START_TEST(of_more_long_answers_than_there_is_room_for_some_are_made_and_short_ones_too)
+{
+    enum { KEYS = 64, CALLS = 200 };
+    static struct asked calls[CALLS + 1];
+    struct world *w = running_large(3, 8);
+    struct router *r = w->hosts[1].router;
+    struct buf keys = {0};
+    struct buf body = {0};
+    put_noise(w, 1, KEYS, SCAN_BYTES_MAX / KEYS);
+    router_set_limits(r, &(struct router_limits){.memory = 2 * NODE_PART_BYTES_MIN});
+    for (unsigned i = 0; i < KEYS; i++) {
+        buf_printf(&keys, i == 0 ? "k%u" : " k%u", i);
+    }
+    mget_body(&body, buf_text(&keys));
+    struct request scan = {.op = OP_SCAN};
+    struct request many = {.op = OP_MGET, .value = buf_slice(&body)};
+    for (unsigned i = 0; i <= CALLS; i++) {
+        calls[i] = (struct asked){.call = {.request = _i == 0 ? scan : many, .cb = asked_done}};
+        calls[i].call.request.keys_only = i == CALLS;
+        router_submit(r, &calls[i].call);
+    }
+    pass_ms(w, 1000);
+    uint64_t made = 0;
+    for (unsigned i = 0; i <= CALLS; i++) {
+        ck_assert(calls[i].done);
+        ck_assert(calls[i].reply.err == DKV_OK || calls[i].reply.err == DKV_LIMIT);
+        made += calls[i].reply.value.len;
+    }
+    ck_assert_int_eq(calls[CALLS].reply.err, DKV_OK);
+    ck_assert_uint_le(made, NODE_PART_BYTES_MIN);
+    ck_assert_uint_ge(made, NODE_PART_BYTES_MIN / 8);
+    ck_assert_uint_eq(r->gathered_bytes, 0);
+    buf_fini(&keys);
+    buf_fini(&body);
+    world_free(w);
+}
+END_TEST
+
 Suite *many_suite(void)
 {
     Suite *s = suite_create("many");
@@ -562,6 +601,8 @@ Suite *many_suite(void)
     tcase_add_test(t, more_parts_than_go_out_at_once_are_all_answered);
     tcase_add_test(t, many_shards_on_slow_disks_take_few_times_as_long_as_one);
     tcase_add_test(t, requests_that_widen_share_one_bound);
+    tcase_add_loop_test(t, of_more_long_answers_than_there_is_room_for_some_are_made_and_short_ones_too, 0,
+                        2);
     tcase_add_test(t, a_node_that_leaves_answers_for_parts_that_never_went_out);
     tcase_add_loop_test(t, values_beyond_an_answers_room_are_there_for_the_asking, 0, 2);
     tcase_add_test(t, bodies_over_their_limits_are_refused_with_the_limits);
