@@ -46,6 +46,13 @@ static struct request touch(uint32_t shard)
     return (struct request){.op = OP_TOUCH, .key = slice_str(keys[shard]), .want_previous = true};
 }
 
+static struct request swap(const char *key)
+{
+    struct request q = put(key, "small");
+    q.want_previous = true;
+    return q;
+}
+
 /* A transaction of shard 1 whose only operation stands in the second list. */
 static struct request txn_of(enum txn_op_kind kind)
 {
@@ -157,8 +164,7 @@ START_TEST(many_shards_have_no_more_room_than_few)
     static char others[WRITES][16];
     begin(1, WRITES);
     for (unsigned i = 0; i < WRITES; i++) {
-        struct request q = put(key_in(world, i + 1, others[i]), "small");
-        q.want_previous = true;
+        struct request q = swap(key_in(world, i + 1, others[i]));
         submit(i, 1, q);
     }
     router_turn(world->hosts[1].router);
@@ -168,12 +174,12 @@ START_TEST(many_shards_have_no_more_room_than_few)
 }
 END_TEST
 
-START_TEST(those_that_wait_outlast_a_frozen_leader)
+/* With the default timeouts a frozen leader is not replaced so soon. */
+START_TEST(those_that_wait_outlast_an_election_within_a_quarter_of_their_time)
 {
     begin(3, 2);
     uint32_t leader = world_leader(world, 1);
-    struct request q = put(keys[1], "small");
-    q.want_previous = true;
+    struct request q = swap(keys[1]);
     world->hosts[leader].pause_until = world->now_ms + 20000;
     for (unsigned i = 0; i < WRITES; i++) {
         submit(i, leader % 3 + 1, q);
@@ -198,8 +204,7 @@ START_TEST(shards_without_a_quorum_leave_room_for_the_others)
     begin(5, WRITES);
     world->hosts[4].pause_until = world->hosts[5].pause_until = world->now_ms + 8000;
     for (unsigned i = 0; i < WRITES; i++) {
-        struct request q = put(key_in(world, i + 1, others[i]), "small");
-        q.want_previous = true;
+        struct request q = swap(key_in(world, i + 1, others[i]));
         q.timeout_ms = 30000;
         submit(i, 1, q);
     }
@@ -298,8 +303,7 @@ START_TEST(one_that_has_waited_in_vain_is_not_applied)
 {
     begin(1, 2);
     world->hosts[1].write_ms = 1900;
-    struct request q = put(keys[1], "small");
-    q.want_previous = true;
+    struct request q = swap(keys[1]);
     q.timeout_ms = 2000;
     for (unsigned i = 0; i < WRITES; i++) {
         submit(i, 1, q);
@@ -348,7 +352,7 @@ Suite *finds_suite(void)
     tcase_add_loop_test(t, writes_that_find_no_value_do_not_wait, 0, 2);
     tcase_add_test(t, one_shard_leaves_room_for_the_others);
     tcase_add_test(t, many_shards_have_no_more_room_than_few);
-    tcase_add_test(t, those_that_wait_outlast_a_frozen_leader);
+    tcase_add_test(t, those_that_wait_outlast_an_election_within_a_quarter_of_their_time);
     tcase_add_test(t, shards_without_a_quorum_leave_room_for_the_others);
     tcase_add_test(t, short_timeouts_do_not_fill_the_log_of_a_shard_that_stands_still);
     tcase_add_loop_test(t, one_that_was_given_up_holds_up_no_later_term, 0, 2);
