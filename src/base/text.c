@@ -349,15 +349,15 @@ dkv_err text_parse_hex(struct slice s, struct buf *out)
 void text_put_base64(struct slice s, struct buf *out)
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    for (size_t i = 0; i < s.len; i += 3) {
-        size_t n = s.len - i < 3 ? s.len - i : 3;
-        uint32_t bits = 0;
-        for (size_t k = 0; k < n; k++) {
-            bits |= (uint32_t)s.data[i + k] << (16 - 8 * k);
-        }
-        for (size_t k = 0; k < 4; k++) {
-            buf_put_u8(out, k <= n ? (uint8_t)digits[bits >> (18 - 6 * k) & 63] : '=');
-        }
+    uint8_t *at = buf_extend(out, (s.len + 2) / 3 * 4);
+    for (size_t i = 0; i < s.len && at != NULL; i += 3) {
+        size_t left = s.len - i;
+        uint32_t bits = (uint32_t)s.data[i] << 16 | (left > 1 ? (uint32_t)s.data[i + 1] << 8 : 0) |
+                        (left > 2 ? s.data[i + 2] : 0);
+        *at++ = (uint8_t)digits[bits >> 18];
+        *at++ = (uint8_t)digits[bits >> 12 & 63];
+        *at++ = left > 1 ? (uint8_t)digits[bits >> 6 & 63] : '=';
+        *at++ = left > 2 ? (uint8_t)digits[bits & 63] : '=';
     }
 }
 
