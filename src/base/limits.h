@@ -79,10 +79,12 @@
 #define WEB_HEAD_BYTES_MAX   (16u << 10)
 #define WEB_TARGET_BYTES_MAX (8u << 10) /* path and query */
 #define WEB_FIELDS_MAX       100u
-#define WEB_BODY_BYTES_MAX                                                                                   \
-    (6 * (KEY_BYTES_MAX + VALUE_BYTES_MAX) + 65536u) /* JSON may take six bytes for one */
-#define WEB_HELD_BYTES_MAX (64u << 20) /* bodies and answers of all connections; then only short ones */
-#define WEB_IDLE_MS        60000u      /* a connection that has had an answer may be silent for */
+#define WEB_JSON_GROWTH      6u /* bytes that JSON may take for one */
+#define WEB_BODY_BYTES_MAX   (WEB_JSON_GROWTH * (KEY_BYTES_MAX + VALUE_BYTES_MAX) + 65536u)
+#define WEB_HELD_BYTES_MAX   (64u << 20) /* bodies and answers of all connections; then only short ones */
+#define WEB_TURN_BYTES       (1u << 20)  /* of bodies in one turn of the loop; the next ones wait, */
+#define WEB_TINY_BYTES       1024u       /* but for those of no more than this */
+#define WEB_IDLE_MS          60000u      /* a connection that has had an answer may be silent for */
 
 /* settings file */
 #define CONF_FILE_BYTES_MAX (1u << 20)
@@ -106,10 +108,13 @@
 #define GROUP_INFLIGHT_ENTRIES 8192u /* proposed and not yet committed */
 #define GROUP_INFLIGHT_BYTES   (7u << 20)
 #define GROUP_SCRATCH_BYTES    (16u << 10) /* a larger buffer is freed after use: nothing counts it */
-#define NODE_PENDING_MAX       65536u      /* requests waiting at a node, all kinds */
-#define NODE_PENDING_PART      3u /* of --max-memory for their bytes; then only short ones are taken */
-#define GATHER_MEMORY_PART     8u /* the same for answers that scans and mgets are putting together */
-#define NODE_PART_BYTES_MIN    (64u << 20) /* such a part is never less */
+
+/* one node; a part is one of --max-memory, and beyond it only short ones are taken */
+#define APPLY_TURN_MS       10u         /* of a turn, for entries that may take long: shard/applying.h */
+#define NODE_PENDING_MAX    65536u      /* requests that wait, of all kinds */
+#define NODE_PENDING_PART   3u          /* for their bytes */
+#define NODE_GATHERED_PART  8u          /* for answers that scans and mgets are putting together */
+#define NODE_PART_BYTES_MIN (64u << 20) /* no part is less */
 
 /* journal */
 #define SEGMENT_BYTES         (16u << 20)

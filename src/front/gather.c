@@ -94,10 +94,10 @@ static void gather_finish(struct gather *g)
 static bool gather_make_room(struct gather *g, size_t more)
 {
     struct router *r = g->call->router;
-    if (g->call->request.op != OP_SCAN && g->call->request.op != OP_MGET) {
-        return true;
+    if (op_is_write(g->call->request.op)) {
+        return true; /* it has no values, and cannot be taken back */
     }
-    uint64_t most = router_memory_part(r, GATHER_MEMORY_PART);
+    uint64_t most = router_memory_part(r, NODE_GATHERED_PART);
     uint64_t bytes = g->bytes + more;
     if (bytes > GATHER_KEPT_BYTES || (bytes > SHORT_BYTES && r->gathered_bytes > most / 2)) {
         bytes = GATHER_KEPT_BYTES;

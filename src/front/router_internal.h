@@ -38,10 +38,10 @@ struct router {
     struct link looks; /* and what is asked of the node itself */
     uint32_t pending;
     uint32_t parts;          /* of other calls, among them (gather.h) */
-    uint64_t gathered_bytes; /* that scans and mgets may have kept of their answers */
     uint64_t pending_bytes;  /* that the writes among them will take */
     uint32_t pending_locks;  /* new ones among them */
     uint64_t message_bytes;  /* that are kept of them as they came */
+    uint64_t gathered_bytes; /* that scans and mgets may have kept of their answers */
     uint64_t refused_bytes;  /* that the last put would have added, if there was no memory for it */
     enum memory_level memory_level;
     struct health_told health;

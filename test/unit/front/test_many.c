@@ -586,6 +586,25 @@ START_TEST(of_more_long_answers_than_there_is_room_for_some_are_made_and_short_o
 }
 END_TEST
 
+START_TEST(without_any_room_short_answers_are_made_and_mputs_are_done)
+{
+    struct world *w = running_large(3, 8);
+    struct buf body = {0};
+    struct asked a;
+    put_noise(w, 1, 8, SHORT_BYTES);
+    w->hosts[1].router->gathered_bytes = UINT64_MAX / 2;
+    ask(w, 1, &(struct request){.op = OP_SCAN}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_LIMIT);
+    ask(w, 1, &(struct request){.op = OP_SCAN, .keys_only = true}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    mput_body(&body, "a b c d");
+    ask(w, 1, &(struct request){.op = OP_MPUT, .value = buf_slice(&body)}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    buf_fini(&body);
+    world_free(w);
+}
+END_TEST
+
 Suite *many_suite(void)
 {
     Suite *s = suite_create("many");
@@ -603,6 +622,7 @@ Suite *many_suite(void)
     tcase_add_test(t, requests_that_widen_share_one_bound);
     tcase_add_loop_test(t, of_more_long_answers_than_there_is_room_for_some_are_made_and_short_ones_too, 0,
                         2);
+    tcase_add_test(t, without_any_room_short_answers_are_made_and_mputs_are_done);
     tcase_add_test(t, a_node_that_leaves_answers_for_parts_that_never_went_out);
     tcase_add_loop_test(t, values_beyond_an_answers_room_are_there_for_the_asking, 0, 2);
     tcase_add_test(t, bodies_over_their_limits_are_refused_with_the_limits);
