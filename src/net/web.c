@@ -132,12 +132,14 @@ void net_web_turn(struct net_web *w)
         w->due = true;
         web_end_stuck(w);
     }
+    web_hand_over(w);
     web_run(w);
+    w->handed = 0;
 }
 
 uint64_t net_web_deadline(const struct net_web *w)
 {
-    return w->due ? 0 : deadline_earlier(w->again_ms, w->sweep_ms);
+    return w->due || !list_empty(&w->whole) ? 0 : deadline_earlier(w->again_ms, w->sweep_ms);
 }
 
 bool net_web_is_idle(const struct net_web *w)
@@ -222,6 +224,7 @@ dkv_err net_web_open(struct net *n, const struct address *at, const struct web_e
                           .again_ms = UINT64_MAX,
                           .hurry = 1};
     list_init(&w->conns);
+    list_init(&w->whole);
     dkv_err err = net_listen_sockets(n, at, web_on_socket, w, &w->listener);
     if (err != DKV_OK) {
         mem_free(w);
@@ -248,6 +251,7 @@ dkv_err net_web_open(struct net *n, const struct address *at, const struct web_e
 
 void net_web_close(struct net_web *w, void (*cb)(void *ctx), void *ctx)
 {
+    web_send_away(w);
     w->close_cb = cb;
     w->close_ctx = ctx;
     net_listener_close(w->listener);

@@ -3,8 +3,8 @@
  * The happy path:
  *
  *   web_on_target     the first line is there: a struct ask begins
- *   web_on_part       the head is there, then pieces of the body; the owner gets the whole, and the library
- *                     lays the connection aside
+ *   web_on_part       the head is there, then pieces of the body; the owner gets the whole, in this turn or
+ *                     a later one, and the library lays the connection aside
  *   ask_answer        the answer is queued; it leaves at the end of the turn (net_web_turn)
  *   web_on_completed  all of it has left; the next request may follow
  *
@@ -143,14 +143,39 @@ static enum MHD_Result ask_take(struct ask *ask, const char *data, size_t *len)
     return buf_ok(&ask->body) ? MHD_YES : MHD_NO;
 }
 
-static enum MHD_Result ask_hand_over(struct ask *ask)
+/* The others take nothing of a turn's room, or they could keep those waiting for ever. */
+static bool ask_may_wait(const struct ask *ask)
 {
-    struct web_request *r = &ask->request;
-    r->body = buf_slice(&ask->body);
+    return ask->body.len > WEB_TINY_BYTES;
+}
+
+static void ask_hand_over(struct ask *ask)
+{
+    ask->request.body = buf_slice(&ask->body);
+    ask->web->handed += ask_may_wait(ask) ? ask->body.len : 0;
+    ask->web->events->on_request(ask->web->ctx, &ask->request);
+}
+
+void web_hand_over(struct net_web *w)
+{
+    while (!list_empty(&w->whole) && w->handed < WEB_TURN_BYTES) {
+        ask_hand_over(CONTAINER(list_pop(&w->whole), struct ask, link));
+    }
+}
+
+/* The owner needs time for each byte of a body, and many that came slowly may end together. */
+static enum MHD_Result ask_end_body(struct ask *ask)
+{
+    struct net_web *w = ask->web;
+    bool is_busy = w->handed >= WEB_TURN_BYTES || !list_empty(&w->whole);
     conn_move(ask->conn, PHASE_OWNER, 0);
     ask->owned = true;
-    ask->web->owned++;
-    ask->web->events->on_request(ask->web->ctx, r);
+    w->owned++;
+    if (is_busy && ask_may_wait(ask) && w->close_cb == NULL) {
+        list_push(&w->whole, &ask->link);
+    } else {
+        ask_hand_over(ask);
+    }
     if (ask->broken) {
         return MHD_NO;
     }
@@ -176,7 +201,7 @@ enum MHD_Result web_on_part(void *cls, struct MHD_Connection *inner, const char 
     if (!ask->begun) {
         return ask_begin(ask, method, version);
     }
-    return *len > 0 ? ask_take(ask, data, len) : ask_hand_over(ask);
+    return *len > 0 ? ask_take(ask, data, len) : ask_end_body(ask);
 }
 
 void web_on_completed(void *cls, struct MHD_Connection *inner, void **context,
@@ -225,6 +250,18 @@ static void ask_wake(struct ask *ask)
     if (ask->aside) {
         ask->aside = false;
         MHD_resume_connection(ask->inner);
+    }
+}
+
+void web_send_away(struct net_web *w)
+{
+    struct link *item;
+    while ((item = list_pop(&w->whole)) != NULL) {
+        struct ask *ask = CONTAINER(item, struct ask, link);
+        conn_tell(ask->conn, "503 Service Unavailable", "the node is shutting down");
+        ask->broken = true;
+        ask_wake(ask);
+        ask_let_go(ask);
     }
 }
 

@@ -29,6 +29,8 @@ struct net_web {
     uint32_t conns_max;
     uint32_t owned;    /* requests that are not void */
     size_t held;       /* bytes of bodies and answers in memory */
+    size_t handed;     /* bytes of bodies that might have waited, in this turn */
+    struct link whole; /* requests that wait for another one, the oldest first */
     bool due;          /* the library has something to do */
     uint32_t empty;    /* its rounds since it called here */
     uint64_t again_ms; /* it has more to do, and does not get on */
@@ -56,6 +58,7 @@ struct conn {
 struct ask {
     struct web_request request;
     struct net_web *web;
+    struct link link;             /* in web->whole */
     struct conn *conn;            /* NULL: gone */
     struct MHD_Connection *inner; /* the same of the library */
     const char *target_at;        /* where the library had it */
@@ -104,6 +107,14 @@ enum MHD_Result web_on_part(void *cls, struct MHD_Connection *inner, const char 
 /* The answer has left, or the connection is gone. */
 void web_on_completed(void *cls, struct MHD_Connection *inner, void **context,
                       enum MHD_RequestTerminationCode how);
+
+/* ---- web_ask.c: requests that are whole, and wait ------------------------------------------------------ */
+
+/* The owner gets as many as this turn has room for. */
+void web_hand_over(struct net_web *w);
+
+/* It will get none: they are refused. */
+void web_send_away(struct net_web *w);
 
 /* ---- web.c -------------------------------------------------------------------------------------------- */
 

@@ -12,5 +12,6 @@ test_net_SOURCES = \
 	test/unit/net/test_lockfile.c \
 	test/unit/net/test_loop.c \
 	test/unit/net/test_tcp.c \
-	test/unit/net/test_web.c
+	test/unit/net/test_web.c \
+	test/unit/net/test_web_turns.c
 test_net_LDADD = libnet.a libbase.a $(UV_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) $(MICROHTTPD_LIBS) $(CHECK_LIBS)

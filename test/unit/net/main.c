@@ -10,6 +10,7 @@ Suite *disk_suite(void);
 Suite *jobs_suite(void);
 Suite *lockfile_suite(void);
 Suite *web_suite(void);
+Suite *web_turns_suite(void);
 
 int main(void)
 {
@@ -20,6 +21,7 @@ int main(void)
     srunner_add_suite(runner, jobs_suite());
     srunner_add_suite(runner, lockfile_suite());
     srunner_add_suite(runner, web_suite());
+    srunner_add_suite(runner, web_turns_suite());
     srunner_set_fork_status(runner, CK_FORK); /* some tests set limits of their process */
     srunner_run_all(runner, CK_ENV);
     int failed = srunner_ntests_failed(runner);
