@@ -44,7 +44,7 @@ struct web_answer {
 struct web_request;
 
 struct web_ops {
-    /* So long an answer finds room now. Not asked before one that says what became of a change. */
+    /* So long an answer finds room now. */
     size_t (*room)(const struct web_request *r);
     /* Since the last bytes of its connection came; the request may be older. It may have waited for this
      * process. */

@@ -90,22 +90,39 @@ static void http_on_head(void *ctx, struct web_request *r)
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
 
+/* Many long answers may come in one turn, and JSON takes time: none is made that might then find no room. */
+static bool http_has_room(const struct http_call *c, const struct reply *reply)
+{
+    bool is_short = reply->value.len <= SHORT_BYTES;
+    if (is_short && (c->streams || op_is_change(c->call.request.op))) {
+        return true;
+    }
+    return reply->value.len * (is_short ? 1 : WEB_JSON_GROWTH) <= c->web->ops->room(c->web);
+}
+
+static void http_answer_crowded(struct http_call *c)
+{
+    static const char crowded[] = "too many long answers are on their way";
+    static const char done[] = "it is done, but too many long answers are on their way to say how";
+    if (op_is_change(c->call.request.op)) {
+        http_answer_error(c, &(struct reply){.err = DKV_UNKNOWN, .detail = slice_str(done)});
+    } else if (c->streams || c->resumes) { /* it is ended, and the client comes back */
+        c->on_reply(c, &(struct reply){.err = DKV_UNAVAILABLE, .detail = slice_str(crowded)});
+    } else {
+        http_answer_detail(c, 503, crowded);
+    }
+}
+
 static void http_on_reply(struct router_call *call, const struct reply *reply)
 {
     struct http_call *c = CONTAINER(call, struct http_call, call);
     c->http->writing -= op_is_write(call->request.op) ? 1 : 0;
     router_count(call, reply);
-    if (c->streams) { /* it has had its status; without room it is ended, and the client comes back */
-        c->on_reply(c, reply);
-        return;
+    if (!c->streams) { /* else it has had its status */
+        http_describe(c, reply);
     }
-    http_describe(c, reply);
-    static const char crowded[] = "too many long answers are on their way";
-    bool fits = op_is_change(call->request.op) || reply->value.len <= c->web->ops->room(c->web);
-    if (!fits && c->resumes) {
-        c->on_reply(c, &(struct reply){.err = DKV_UNAVAILABLE, .detail = slice_str(crowded)});
-    } else if (!fits) {
-        http_answer_detail(c, 503, crowded);
+    if (!http_has_room(c, reply)) {
+        http_answer_crowded(c);
     } else if (reply->err == DKV_OK || c->all_replies) {
         c->on_reply(c, reply);
     } else {

@@ -170,6 +170,23 @@ START_TEST(an_answer_without_room_is_refused_but_never_that_of_a_change)
 }
 END_TEST
 
+START_TEST(a_transaction_whose_long_answer_may_find_no_room_is_unknown_and_can_be_asked_again)
+{
+    static const char txn[] =
+        "POST /v1/txn\n" HOST "Idempotency-Key: once\n\n"
+        "{\"then\":[{\"op\":\"incr\",\"key\":\"{k}n\"},{\"op\":\"get\",\"key\":\"{k}\"}]}";
+    static const uint8_t value[SHORT_BYTES];
+    struct asked a;
+    struct request p = put("{k}", "");
+    p.value = slice_of(value, sizeof value);
+    ask(w, 1, &p, &a);
+    web_room_bytes = (size_t)WEB_JSON_GROWTH * SHORT_BYTES;
+    check(1, txn, "504 *\"outcome\":\"unknown\"*it is done*");
+    web_room_bytes = SIZE_MAX;
+    check(2, txn, "200 *\"value\":1,*");
+}
+END_TEST
+
 /* ---- heads and pages ---------------------------------------------------------------------------------- */
 
 static const struct {
@@ -646,6 +663,7 @@ Suite *http_suite(void)
     tcase_add_test(t, json_that_is_no_string_is_its_text_to_who_reads_bytes);
     tcase_add_test(t, an_answer_says_where_it_comes_from);
     tcase_add_test(t, an_answer_without_room_is_refused_but_never_that_of_a_change);
+    tcase_add_test(t, a_transaction_whose_long_answer_may_find_no_room_is_unknown_and_can_be_asked_again);
     tcase_add_loop_test(t, nothing_is_read_behind_chunks_or_done_behind_a_head_that_is_refused, 0,
                         sizeof heads / sizeof heads[0]);
     tcase_add_test(t, a_door_that_stops_sends_its_clients_elsewhere);

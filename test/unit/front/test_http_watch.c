@@ -142,6 +142,28 @@ START_TEST(a_watch_has_one_status_however_short_room_is_later)
 }
 END_TEST
 
+START_TEST(no_text_is_made_of_a_long_value_for_which_there_may_be_no_room)
+{
+    struct web_asked a;
+    struct web_asked got;
+    web_ask(w, h, "GET /v1/watch?key=k\n" HOST "\n", &a);
+    struct buf request = {0};
+    buf_printf(&request, "PUT /kv/k\n" HOST "\n%*s", SHORT_BYTES + 1, "v");
+    do_at_once(buf_text(&request));
+    web_room_bytes = (size_t)WEB_JSON_GROWTH * SHORT_BYTES;
+    web_drain(h, &a);
+    web_ask(w, h, "GET /kv/k\n" HOST "\n", &got);
+    pass_ms(w, 100);
+    web_room_bytes = SIZE_MAX;
+    ck_assert_uint_eq(got.status, 503);
+    ck_assert_str_eq(events(&a), "failed ");
+    ck_assert(!a.more);
+    web_fini(&a);
+    web_fini(&got);
+    buf_fini(&request);
+}
+END_TEST
+
 /* After any other status it would give up. */
 START_TEST(a_browser_that_comes_back_at_a_bad_moment_gets_200)
 {
@@ -292,6 +314,7 @@ Suite *http_watch_suite(void)
     tcase_add_test(t, changes_come_as_events_and_go_on_from_the_id_of_any);
     tcase_add_test(t, a_client_that_does_not_read_is_asked_for_nothing_more);
     tcase_add_test(t, a_watch_has_one_status_however_short_room_is_later);
+    tcase_add_test(t, no_text_is_made_of_a_long_value_for_which_there_may_be_no_room);
     tcase_add_test(t, a_browser_that_comes_back_at_a_bad_moment_gets_200);
     tcase_add_test(t, a_silent_watch_shows_that_it_lives);
     tcase_add_test(t, what_changes_while_a_client_without_events_is_away_is_not_lost);
