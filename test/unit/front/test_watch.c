@@ -251,18 +251,20 @@ START_TEST(a_cursor_that_makes_no_sense_is_refused)
 {
     struct world *w = running(3, 2);
     static const char *const cursors[] = {"rubbish", "\1\1"};
-    struct token now = {.now = true};
-    for (size_t i = 0; i <= 2; i++) {
+    struct token tokens[2] = {{.now = true}};
+    token_add(&tokens[1], (struct token_place){.shard = 3, .index = 1}); /* there is no such shard */
+    for (size_t i = 0; i < 4; i++) {
         struct watcher one;
         watcher_init(&one, w, "k", true);
         if (i < 2) {
             buf_put_text(&one.cursor, cursors[i]);
         } else {
-            token_encode(&now, &one.cursor);
+            token_encode(&tokens[i - 2], &one.cursor);
         }
         ck_assert_int_eq(watcher_poll(&one, 1), DKV_BAD_REQUEST);
         watcher_fini(&one);
     }
+    token_fini(&tokens[1]);
     struct watcher one;
     watcher_init(&one, w, "k", true);
     one.q.shard = 77;
