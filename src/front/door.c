@@ -370,6 +370,7 @@ void door_turn(struct door *d)
     while ((item = list_pop(&now)) != NULL) {
         conn_flush(CONTAINER(item, struct conn, dirty));
     }
+    d->resp.scan_steps = 0;
     uint64_t now_ms = router_now(d->router);
     if (now_ms >= d->sweep_ms) {
         door_sweep(d, now_ms);

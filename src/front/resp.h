@@ -45,8 +45,9 @@ struct resp_hall {
     struct cursors cursors;
     struct resp_keys keys;
     struct bundle_budget bundled;
-    size_t multi_bytes; /* that connections keep for EXEC */
-    struct buf line;    /* a line as a request, within a call */
+    size_t multi_bytes;  /* that connections keep for EXEC */
+    struct buf line;     /* a line as a request, within a call */
+    uint64_t scan_steps; /* of matching, in this turn */
     uint64_t commands;
     uint64_t last_id;
     uint64_t (*unix_ms)(void); /* NULL: nobody knows what time it is */

@@ -10,6 +10,9 @@
 
 #define SCAN_KEYS_USUAL 10u        /* COUNT, if nobody says */
 #define SCAN_STEPS_MAX  (1u << 20) /* of matching, for one page: about a millisecond */
+#define SCAN_STEPS_TURN                                                                                      \
+    (16 * SCAN_STEPS_MAX) /* for all pages of one turn, as many may come from other nodes; */
+#define SCAN_STEPS_FEW (SCAN_STEPS_MAX / 256) /* then each has so many, and may be empty */
 
 /* What SCAN may say behind the cursor. */
 struct scan_terms {
@@ -101,6 +104,7 @@ struct scan_found {
     struct buf keys;
     uint32_t n;
     struct slice next; /* where the next page begins; empty: this was the last */
+    uint64_t steps;    /* that are left */
     bool is_stuck;     /* the pattern takes too long for a single key */
 };
 
@@ -109,17 +113,17 @@ static void scan_match(struct scan_found *found, const struct pack_value *page, 
 {
     const struct resp_out out = {.to = &found->keys, .version = version};
     const struct pack_value *items = pack_find(page, "items");
-    uint64_t steps = SCAN_STEPS_MAX;
+    bool has_all_steps = found->steps == SCAN_STEPS_MAX;
     uint32_t n = 0;
     (void)pack_get_array(items, &n);
     (void)pack_get_bytes(pack_find(page, "next"), &found->next);
     for (uint32_t i = 0; i < n; i++) {
         struct slice key = {0};
         (void)pack_get_bytes(pack_at(pack_at(items, i), 0), &key);
-        bool matches = glob_match(pattern, key, &steps);
-        if (steps == 0) {
+        bool matches = glob_match(pattern, key, &found->steps);
+        if (found->steps == 0) {
             found->next = key;
-            found->is_stuck = i == 0;
+            found->is_stuck = i == 0 && has_all_steps;
             return;
         }
         if (matches) {
@@ -132,7 +136,8 @@ static void scan_match(struct scan_found *found, const struct pack_value *page, 
 enum told resp_scan_tell(struct resp_ask *a, const struct reply *reply, const struct resp_out *out)
 {
     struct door *d = a->ask.conn->door;
-    struct scan_found found = {.n = 0};
+    uint64_t steps = d->resp.scan_steps < SCAN_STEPS_TURN ? SCAN_STEPS_MAX : SCAN_STEPS_FEW;
+    struct scan_found found = {.steps = steps};
     struct scan_terms terms;
     const struct pack_value *page = NULL;
     uint64_t cursor = 0;
@@ -142,6 +147,7 @@ enum told resp_scan_tell(struct resp_ask *a, const struct reply *reply, const st
         return TOLD;
     }
     scan_match(&found, page, terms.pattern, out->version);
+    d->resp.scan_steps += steps - found.steps;
     if (found.is_stuck) {
         resp_fail(out, "this pattern takes too long to match");
         buf_fini(&found.keys);

@@ -239,6 +239,38 @@ START_TEST(a_pattern_that_is_much_work_makes_pages_short_and_leaves_no_key_out)
 }
 END_TEST
 
+/* Here no time passes, so all are answered in one turn, as if by other nodes. */
+START_TEST(a_turn_that_has_matched_enough_gives_empty_pages_that_go_on)
+{
+    enum { GUESTS = 100 };
+    static struct guest many[GUESTS];
+    struct buf pattern = {0};
+    unsigned found = 0;
+    unsigned empty = 0;
+    ck_assert_str_eq(guest_ask(&guest, "SET {t}key-that-is-long-enough-to-take-many-steps! v"), "+OK");
+    buf_printf(&pattern, "{t}*[%*s]", 10000, "!");
+    const struct slice words[] = {slice_str("SCAN"), slice_str("0"), slice_str("MATCH"), buf_slice(&pattern)};
+    for (unsigned i = 0; i < GUESTS; i++) {
+        guest_call(&many[i], &hall);
+        guest_command_words(&many[i], 4, words);
+    }
+    hall.world->now_ms += 100;
+    while (net_sim_deliver(hall.world->net, hall.node)) { /* all arrive before the door has its turn */
+    }
+    for (unsigned i = 0; i < GUESTS; i++) {
+        unsigned long cursor = 0;
+        ck_assert_int_eq(sscanf(guest_hear(&many[i]), "*2 $%*u %lu", &cursor), 1);
+        found += strstr(many[i].text, "key") != NULL;
+        empty += cursor != 0;
+        ck_assert(cursor == 0 || scan_page(cursor, buf_slice(&pattern), &found) == 0);
+        guest_fini(&many[i]);
+    }
+    ck_assert_uint_gt(empty, 0);
+    ck_assert_uint_eq(found, GUESTS);
+    buf_fini(&pattern);
+}
+END_TEST
+
 START_TEST(answers_that_have_no_room_are_made_when_there_is_some)
 {
     put_large('a');
@@ -537,6 +569,7 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, who_does_not_read_is_not_read_and_goes_on_when_he_does);
     tcase_add_test(t, who_is_always_in_the_middle_of_another_request_is_not_slow);
     tcase_add_test(t, a_pattern_that_is_much_work_makes_pages_short_and_leaves_no_key_out);
+    tcase_add_test(t, a_turn_that_has_matched_enough_gives_empty_pages_that_go_on);
     tcase_add_test(t, answers_that_have_no_room_are_made_when_there_is_some);
     tcase_add_test(t, who_sends_nothing_more_and_reads_late_hears_everything);
     tcase_add_test(t, a_whole_command_that_waits_for_a_slow_reader_is_no_slow_message);
