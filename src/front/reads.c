@@ -12,7 +12,8 @@
 #include "front/keyed.h"
 #include "front/router_internal.h"
 
-#define STRAYS_MAX 2u /* other nodes asked: the second when the first is cut off, too */
+#define STRAYS_MAX       2u  /* other nodes asked: the second when the first is cut off, too */
+#define READS_PLACES_FEW 32u /* of a token that takes no time to make */
 
 /* ---- tokens ------------------------------------------------------------------------------------------- */
 
@@ -175,10 +176,13 @@ static void reads_serve_long(struct router_call *call)
     }
 }
 
-/* The state here may answer. A short value takes no time; a long one, a page or many keys take turns. */
+/* The state here may answer. A short value takes no time; a long one, a long token, a page or many keys take
+ * turns. */
 static void reads_serve(struct router_call *call, struct replica *replica, enum consistency given)
 {
-    if (call->request.op == OP_GET) {
+    bool has_long_token =
+        call->request.want_token && state_depends(replica_state(replica)) > READS_PLACES_FEW;
+    if (call->request.op == OP_GET && !has_long_token) {
         promise_make(call, replica, given);
         if (keyed_serve_get(call, replica, SHORT_BYTES)) {
             return;

@@ -159,7 +159,7 @@ static bool group_next_send(struct group *g, struct effect *out)
 
 static bool group_next_apply(struct group *g, struct effect *out)
 {
-    if (g->applied >= g->commit) {
+    if (g->applied >= g->commit || g->paused) {
         return false;
     }
     g->applied++;
@@ -190,6 +190,18 @@ bool group_next(struct group *g, struct effect *out)
     }
     buf_reset_within(&g->body, GROUP_SCRATCH_BYTES);
     return false;
+}
+
+void group_pause_applying(struct group *g)
+{
+    ensure(!g->paused);
+    g->applied--;
+    g->paused = true;
+}
+
+void group_resume_applying(struct group *g)
+{
+    g->paused = false;
 }
 
 void group_saved_in(struct group *g, uint64_t batch)

@@ -105,6 +105,11 @@ struct effect {
  * valid until the next call of any function of this group but group_saved_in(). */
 bool group_next(struct group *g, struct effect *out);
 
+/* The effect taken last, an APPLY, is not carried out: it comes again when applying is resumed, unless an
+ * INSTALL stands for it by then. All other effects go on meanwhile. */
+void group_pause_applying(struct group *g);
+void group_resume_applying(struct group *g);
+
 /* What the VOTE, ENTRIES or INSTALL effect taken last asked to persist went into this journal batch (of
  * several: the last). Must be called before the next group_next(). */
 void group_saved_in(struct group *g, uint64_t batch);

@@ -57,6 +57,7 @@ struct group {
     uint64_t cuts; /* how often the log was cut */
     uint64_t commit;
     uint64_t applied;
+    bool paused;       /* applying is */
     size_t tail_bytes; /* data of the entries above commit */
 
     /* on its way to the disk */

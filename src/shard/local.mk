@@ -3,6 +3,8 @@ noinst_LIBRARIES += libshard.a
 libshard_a_SOURCES = \
 	src/shard/age.c \
 	src/shard/age.h \
+	src/shard/applying.c \
+	src/shard/applying.h \
 	src/shard/balance.c \
 	src/shard/balance.h \
 	src/shard/drift.c \

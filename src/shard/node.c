@@ -1,6 +1,6 @@
 /* node.c - see node.h. Start-up is in node_start.c, joining in node_join.c, the map in node_map.c, read
  * rounds in rounds.c, the members of groups in reconcile.c, leaders in balance.c, full and slow disks in
- * node_disk.c, full links in node_flow.c. */
+ * node_disk.c, full links in node_flow.c, entries that take long in applying.c. */
 #include "shard/node_internal.h"
 
 #include "base/deadline.h"
@@ -376,6 +376,7 @@ void node_turn(struct node *n)
 {
     uint64_t now_ms = node_now(n);
     if (n->state == NODE_VOTING) {
+        applying_turn(n, now_ms);
         node_map_turn(n, now_ms);
         balance_turn(n, now_ms);
         node_disk_turn(n, now_ms);
@@ -409,7 +410,7 @@ uint64_t node_deadline(const struct node *n)
     at = deadline_earlier(at, maps_deadline(n->maps));
     if (n->state == NODE_VOTING) {
         at = deadline_earlier(at, node_disk_deadline(n));
-        at = deadline_earlier(at, node_flow_is_due(n) ? 0 : UINT64_MAX);
+        at = deadline_earlier(at, node_flow_is_due(n) || applying_is_spent(&n->applying) ? 0 : UINT64_MAX);
         at = deadline_earlier(at, drifts_deadline(n->drifts));
         at = deadline_earlier(at, snapshots_deadline(n->snapshots));
     }

@@ -2,6 +2,7 @@
 #ifndef DKV_SHARD_NODE_INTERNAL_H
 #define DKV_SHARD_NODE_INTERNAL_H
 
+#include "shard/applying.h"
 #include "shard/balance.h"
 #include "shard/join.h"
 #include "shard/leadership.h"
@@ -83,6 +84,7 @@ struct node {
     struct snapshots *snapshots;
     struct drifts *drifts;
     struct node_disk health; /* of the disk */
+    struct applying applying;
     struct peer_identity identity;
     struct join join;
     struct maps *maps;

@@ -140,6 +140,7 @@ static struct replica *node_make_replica(struct node *n, struct seat *seat)
         .ring = n->ring,
         .map = n->founding,
         .journal = n->journal,
+        .applying = &n->applying,
         .backlog_bytes = n->config.backlog_bytes,
         .image = s->image,
         .tap = n->config.tap,

@@ -9,13 +9,14 @@
  *
  * What can go wrong: (1, 2) no leadership: DKV_NOT_LEADER, nothing happened; (2) its time is over:
  * DKV_TOO_LATE; too much in flight or too little written yet: it stays in the queue; (3, 4) leadership lost:
- * it waits until its index is applied, by whichever entry; deadline: before 2 DKV_UNAVAILABLE, after it
- * DKV_UNKNOWN. */
+ * it waits until its index is applied, by whichever entry; (4) the turn has no more time: a later one has
+ * (applying.h); deadline: before 2 DKV_UNAVAILABLE, after it DKV_UNKNOWN. */
 #include "shard/replica.h"
 
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "shard/applying.h"
 #include "shard/node.h"
 #include "shard/replica_internal.h"
 #include "wal/journal.h"
@@ -61,6 +62,7 @@ struct replica *replica_new(const struct replica_config *config, const struct gr
         return NULL;
     }
     replica_drain(r, now_ms);
+    r->is_started = true;
     return r;
 }
 
@@ -109,6 +111,30 @@ static void replica_apply_to(struct image *image, uint64_t index, const struct c
     }
 }
 
+/* Longer than its bytes let expect. To read the clock for all would slow down plain writes. */
+static bool replica_may_take_long(const struct replica *r, const struct command *c)
+{
+    bool is_plain =
+        (c->op == COMMAND_PUT || c->op == COMMAND_DELETE) && !c->want_previous && c->token.len == 0;
+    return !is_plain && r->image.state != NULL && r->is_started;
+}
+
+/* The turn has no more time for such entries (applying.h). True: this is one, and has to wait. */
+static bool replica_pause_before(struct replica *r, uint64_t index, const struct entry *e)
+{
+    struct command c;
+    if (e->type != ENTRY_COMMAND) {
+        return false;
+    }
+    replica_decode(r, index, e->data, &c);
+    if (!replica_may_take_long(r, &c)) {
+        return false;
+    }
+    group_pause_applying(r->group);
+    r->paused_at = r->paused_at != 0 ? r->paused_at : group_log_bytes(r->group);
+    return true;
+}
+
 static void replica_on_apply(struct replica *r, uint64_t index, const struct entry *e)
 {
     struct state_result result = {0};
@@ -117,6 +143,8 @@ static void replica_on_apply(struct replica *r, uint64_t index, const struct ent
     if (command) {
         replica_decode(r, index, e->data, &c);
     }
+    bool is_timed = command && replica_may_take_long(r, &c);
+    uint64_t begun_ms = is_timed ? r->config.clock_ms(r->config.ctx) : 0;
     replica_apply_to(&r->image, index, command ? &c : NULL, &result);
     if (c.op == COMMAND_HASH || c.op == COMMAND_VERDICT) {
         r->config.on_check(r->config.ctx, r, index, &c);
@@ -125,6 +153,10 @@ static void replica_on_apply(struct replica *r, uint64_t index, const struct ent
     replica_answer_writes(r, index, e->term, &result);
     if (r->image.state != NULL) {
         state_end_result(r->image.state);
+    }
+    if (is_timed) {
+        struct applying *a = r->config.applying;
+        a->spent_ms += r->config.clock_ms(r->config.ctx) - begun_ms + a->extra_ms;
     }
 }
 
@@ -315,6 +347,10 @@ void replica_drain(struct replica *r, uint64_t now_ms)
     replica_stir(r);
     while (group_next(r->group, &e)) {
         if (e.kind == EFFECT_APPLY) {
+            if (applying_is_spent(r->config.applying) &&
+                replica_pause_before(r, e.apply.index, &e.apply.entry)) {
+                continue;
+            }
             replica_serve_watches(r); /* its events may push others out of the ring */
         }
         bool saved = e.kind == EFFECT_VOTE || e.kind == EFFECT_ENTRIES || e.kind == EFFECT_INSTALL;
@@ -338,8 +374,20 @@ void replica_drain(struct replica *r, uint64_t now_ms)
     }
 }
 
+void replica_resume(struct replica *r, uint64_t now_ms)
+{
+    if (r->paused_at != 0) {
+        group_resume_applying(r->group);
+        replica_drain(r, now_ms);
+        r->paused_at = r->status.applied < r->status.commit ? r->paused_at : 0;
+    }
+}
+
 bool replica_is_choked(const struct replica *r)
 {
+    if (r->paused_at != 0 && group_log_bytes(r->group) >= r->paused_at + r->config.backlog_bytes) {
+        return true;
+    }
     size_t most = r->config.backlog_bytes * (r->status.role == ROLE_LEADER ? 1 : 2);
     return r->unsaved != 0 && journal_backlog(r->config.journal) >= most;
 }

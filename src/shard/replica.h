@@ -28,6 +28,7 @@
 #include "repl/group.h"
 #include "shard/image.h"
 
+struct applying;
 struct journal;
 struct node_tap;
 struct replica; /* opaque */
@@ -37,6 +38,7 @@ struct replica_config {
     const struct ring *ring;    /* outlives the replica */
     const struct map *map;      /* the meta group's first state; outlives the replica */
     struct journal *journal;    /* outlives the replica */
+    struct applying *applying;  /* the same; replica_new() applies all that it can, whatever that says */
     size_t backlog_bytes;       /* of the journal, not yet durable: from then on replica_is_choked() */
     struct image image;         /* of saved->snapshot; taken, if there is a replica; empty: it starts empty */
     const struct node_tap *tap; /* NULL: nobody looks on */
@@ -140,10 +142,12 @@ bool replica_is_behind(const struct replica *r);
 
 /* The journal is far behind, and has something of this replica to write: it is to have no more entries. One
  * of which nothing waits there goes on, or busy shards would leave it no room. What a follower refuses is
- * sent again, so it takes twice as much before: its leader holds back by itself (node_flow.c). */
+ * sent again, so it takes twice as much before: its leader holds back by itself (node_flow.c).
+ * The same if its log has grown by backlog_bytes since it had applied all that was committed. */
 bool replica_is_choked(const struct replica *r);
 
 /* Events. */
+void replica_resume(struct replica *r, uint64_t now_ms); /* applying, if that has paused */
 void replica_receive(struct replica *r, uint64_t now_ms, const struct message *m);
 void replica_durable(struct replica *r, uint64_t now_ms, uint64_t batch);
 void replica_leader_died(struct replica *r, uint64_t now_ms, uint64_t leader); /* as group_leader_died() */

@@ -70,6 +70,9 @@ struct replica {
     uint64_t overdue;            /* index of this term's last write that finds values and was given up */
     struct buf scratch;          /* encoded commands of one proposal */
 
+    bool is_started;    /* replica_new() is over */
+    uint64_t paused_at; /* bytes of the log when applying first paused; 0: it has caught up since */
+
     struct image *installing; /* during replica_install(): what to take over */
     uint64_t installed;       /* the batch of its mark; 0: it was not wanted */
 };

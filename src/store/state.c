@@ -191,6 +191,11 @@ void state_add_to_token(const struct state *s, struct token *token)
     token_add(token, (struct token_place){.shard = s->shard, .index = s->index});
 }
 
+uint64_t state_depends(const struct state *s)
+{
+    return tree_keys(depends_tree(s->depends));
+}
+
 uint64_t state_index(const struct state *s)
 {
     return s->index;

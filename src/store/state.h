@@ -103,6 +103,7 @@ uint64_t state_next_expiry(const struct state *s);
 /* What watchers read, and what a reader's token has to say of this shard: its dependencies and its index. */
 const struct events *state_events(const struct state *s);
 void state_add_to_token(const struct state *s, struct token *token);
+uint64_t state_depends(const struct state *s); /* how many of those dependencies there are */
 
 uint64_t state_index(const struct state *s);    /* last applied */
 uint64_t state_log_time(const struct state *s); /* ms; that of the last command applied */

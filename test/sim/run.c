@@ -252,6 +252,7 @@ static void run_make(struct sim *s)
     s->world->heartbeat_ms = (seed >> 33) % 2 == 0 ? WORLD_HEARTBEAT_MS : WORLD_HEARTBEAT_MS / 2;
     s->world->appends_bytes = 1u << (10 + rng_below(&s->rng, 6));
     s->world->backlog_bytes = 1u << (8 + rng_below(&s->rng, 10));
+    s->world->apply_ms = (seed >> 36) % 3 == 0 ? APPLY_TURN_MS : 0;
     s->faults = faults_new(s);
     s->oracle = oracle_new(s);
     s->crowd = crowd_new(s);

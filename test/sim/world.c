@@ -222,6 +222,9 @@ static void host_turn(struct host *h)
     if (!h->world->measured) {
         host_check_sleepers(h);
     }
+    if (applying_is_spent(&h->node->applying) && h->pause_until <= h->world->now_ms) {
+        h->pause_until = h->world->now_ms + 1 + rng_below(&h->world->rng, 3);
+    }
     door_turn(h->door);
     if (h->leave_ms != 0 && h->ended == 0) {
         host_leave(h);
@@ -317,6 +320,7 @@ void world_start(struct world *w, uint32_t id)
     h->door = door_new(h->router);
     ensure(h->door != NULL);
     h->up = true;
+    h->node->applying.extra_ms = w->apply_ms;
     node_start(h->node);
     host_turn(h);
 }

@@ -11,6 +11,7 @@ test_front_SOURCES = \
 	test/unit/front/say.h \
 	test/unit/front/suites.h \
 	test/unit/front/test_apart.c \
+	test/unit/front/test_applying.c \
 	test/unit/front/test_backup.c \
 	test/unit/front/test_cluster.c \
 	test/unit/front/test_bounds.c \

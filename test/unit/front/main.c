@@ -33,6 +33,7 @@ int main(void)
     srunner_add_suite(runner, drift_suite());
     srunner_add_suite(runner, elections_suite());
     srunner_add_suite(runner, finds_suite());
+    srunner_add_suite(runner, applying_suite());
     srunner_add_suite(runner, flood_suite());
     srunner_add_suite(runner, follower_suite());
     srunner_add_suite(runner, http_suite());

@@ -13,6 +13,7 @@ Suite *drift_suite(void);
 Suite *door_suite(void);
 Suite *elections_suite(void);
 Suite *finds_suite(void);
+Suite *applying_suite(void);
 Suite *flood_suite(void);
 Suite *follower_suite(void);
 Suite *many_suite(void);

@@ -1,0 +1,223 @@
+/* test_applying.c - many entries that take long are committed at once (shard/applying.h). */
+#include "proto/token.h"
+#include "shard/node_internal.h"
+#include "unit/front/ask.h"
+#include "unit/front/suites.h"
+
+#define WRITES  120u
+#define TAKE_MS 4u
+
+static struct world *w;
+static struct asked writes[WRITES];
+static char keys[4][16]; /* by shard */
+
+static void begin(uint32_t nodes)
+{
+    w = running_large(nodes, 3);
+    for (uint32_t shard = 1; shard <= 3; shard++) {
+        key_in(w, shard, keys[shard]);
+    }
+}
+
+static void teardown(void)
+{
+    world_free(w);
+}
+
+static struct request swap(uint32_t shard)
+{
+    struct request q = put(keys[shard], "v");
+    q.want_previous = true;
+    return q;
+}
+
+static void submit(unsigned i, uint32_t node, struct request q)
+{
+    writes[i] = (struct asked){.call = {.request = q, .cb = asked_done}};
+    router_submit(w->hosts[node].router, &writes[i].call);
+}
+
+static unsigned done(unsigned from, unsigned to)
+{
+    unsigned n = 0;
+    for (unsigned i = from; i < to; i++) {
+        ck_assert(!writes[i].done || writes[i].reply.err == DKV_OK);
+        n += writes[i].done;
+    }
+    return n;
+}
+
+static void await(unsigned n)
+{
+    for (uint64_t end_ms = w->now_ms + 5000; done(0, WRITES) < n; pass_ms(w, 1)) {
+        ck_assert_uint_lt(w->now_ms, end_ms);
+    }
+}
+
+static const struct group_status *status(uint32_t node)
+{
+    return replica_status(world_replica(w, node, 1));
+}
+
+static void answer_slowly(struct router_call *call, const struct reply *reply)
+{
+    w->hosts[1].clock_ms += TAKE_MS;
+    asked_done(call, reply);
+}
+
+START_TEST(a_turn_applies_no_more_than_it_has_time_for)
+{
+    begin(1);
+    for (unsigned i = 0; i < WRITES; i++) {
+        submit(i, 1, swap(1 + i % 3));
+        writes[i].call.cb = answer_slowly;
+    }
+    await(1);
+    unsigned before = done(0, WRITES);
+    ck_assert_uint_lt(before, WRITES / 4);
+    ck_assert_uint_eq(node_deadline(w->hosts[1].node), 0);
+    node_turn(w->hosts[1].node);
+    ck_assert_uint_eq(done(0, WRITES) - before, APPLY_TURN_MS / TAKE_MS + 1);
+    await(WRITES);
+}
+END_TEST
+
+START_TEST(shards_go_on_in_turn_and_plain_writes_of_others_do_not_wait)
+{
+    enum { PLAIN = WRITES - 20, HALF = PLAIN / 2 };
+    begin(1);
+    w->hosts[1].node->applying.extra_ms = APPLY_TURN_MS;
+    for (unsigned i = 0; i < WRITES; i++) {
+        submit(i, 1, i < PLAIN ? swap(1 + i / HALF) : put(keys[3], "v"));
+    }
+    await(WRITES - PLAIN + HALF / 2);
+    ck_assert_uint_eq(done(PLAIN, WRITES), WRITES - PLAIN);
+    ck_assert_uint_ge(done(0, HALF), HALF / 5);
+    ck_assert_uint_ge(done(HALF, PLAIN), HALF / 5);
+    await(WRITES);
+}
+END_TEST
+
+/* All writes are acknowledged, and a follower of shard 1 is still at the first ones. Returns that. */
+static uint32_t leave_behind(void)
+{
+    begin(3);
+    uint32_t leader = world_leader(w, 1);
+    uint32_t follower = leader % 3 + 1;
+    w->hosts[follower].node->applying.extra_ms = APPLY_TURN_MS;
+    for (unsigned i = 0; i < WRITES; i++) {
+        submit(i, leader, swap(1));
+    }
+    await(WRITES);
+    while (status(follower)->commit < status(leader)->commit) {
+        pass_ms(w, 1);
+    }
+    ck_assert_uint_lt(status(follower)->applied + WRITES / 2, status(follower)->commit);
+    return follower;
+}
+
+START_TEST(a_replica_that_has_paused_shows_no_old_state_to_who_wants_the_latest)
+{
+    struct asked a;
+    uint32_t follower = leave_behind();
+    if (_i == 1) {
+        ck_assert_int_eq(replica_transfer(world_replica(w, world_leader(w, 1), 1), w->now_ms,
+                                          replica_self(world_replica(w, follower, 1))),
+                         DKV_OK);
+        while (status(follower)->role != ROLE_LEADER) {
+            pass_ms(w, 1);
+        }
+        ck_assert(!status(follower)->ready);
+    }
+    struct request g = get(keys[1], READ_LINEARIZABLE);
+    ask(w, follower, &g, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    ck_assert_uint_eq(a.reply.version, WRITES);
+}
+END_TEST
+
+START_TEST(a_replica_that_has_paused_takes_no_more_than_a_backlog)
+{
+    enum { LARGE = 1u << 20, PUTS = JOURNAL_BACKLOG_BYTES / LARGE * 2 };
+    static const uint8_t value[LARGE];
+    uint32_t follower = leave_behind();
+    struct replica *r = world_replica(w, follower, 1);
+    struct request p = put(keys[1], "");
+    p.value = slice_of(value, sizeof value);
+    for (unsigned i = 0; i < PUTS; i++) {
+        submit(i, world_leader(w, 1), p);
+    }
+    uint64_t most = 0;
+    for (uint64_t last = status(follower)->commit; status(follower)->applied < last; pass_ms(w, 1)) {
+        most = group_log_bytes(replica_group(r));
+    }
+    ck_assert_uint_ge(most, JOURNAL_BACKLOG_BYTES);
+    ck_assert_uint_le(most, JOURNAL_BACKLOG_BYTES + 3 * LARGE);
+    await(WRITES);
+    pass_ms(w, 2000);
+    ck_assert_uint_eq(status(follower)->applied, status(world_leader(w, 1))->commit);
+    ck_assert(!replica_is_choked(r));
+}
+END_TEST
+
+START_TEST(a_node_starts_as_far_as_it_was)
+{
+    begin(1);
+    for (unsigned i = 0; i < WRITES; i++) {
+        submit(i, 1, swap(1));
+    }
+    await(WRITES);
+    pass_ms(w, 1000);
+    world_kill(w, 1, false);
+    w->apply_ms = APPLY_TURN_MS;
+    world_start(w, 1);
+    while (!node_is_voting(w->hosts[1].node)) {
+        pass_ms(w, 1);
+    }
+    ck_assert_uint_ge(status(1)->applied, WRITES);
+}
+END_TEST
+
+/* Reads, for which the same holds: they share a part of each turn. */
+START_TEST(gets_whose_tokens_name_many_shards_take_turns)
+{
+    enum { SHARDS = 40 };
+    struct token seen = {0};
+    struct buf token = {0};
+    w = running(1, SHARDS);
+    for (uint32_t shard = 1; shard <= SHARDS; shard++) {
+        token_add(&seen, (struct token_place){.shard = shard, .index = 1});
+    }
+    token_encode(&seen, &token);
+    struct request q = put("k", "v");
+    q.token = buf_slice(&token);
+    ask(w, 1, &q, &writes[0]);
+    q = get("k", READ_STALE);
+    q.want_token = true;
+    for (unsigned i = 0; i < WRITES; i++) {
+        submit(i, 1, q);
+        writes[i].call.cb = answer_slowly;
+    }
+    router_turn(w->hosts[1].router);
+    ck_assert_uint_eq(done(0, WRITES), 1);
+    await(WRITES);
+    token_fini(&seen);
+    buf_fini(&token);
+}
+END_TEST
+
+Suite *applying_suite(void)
+{
+    Suite *s = suite_create("applying");
+    TCase *t = tcase_create("applying");
+    tcase_set_timeout(t, 60);
+    tcase_add_checked_fixture(t, NULL, teardown);
+    tcase_add_test(t, a_turn_applies_no_more_than_it_has_time_for);
+    tcase_add_test(t, shards_go_on_in_turn_and_plain_writes_of_others_do_not_wait);
+    tcase_add_loop_test(t, a_replica_that_has_paused_shows_no_old_state_to_who_wants_the_latest, 0, 2);
+    tcase_add_test(t, a_replica_that_has_paused_takes_no_more_than_a_backlog);
+    tcase_add_test(t, a_node_starts_as_far_as_it_was);
+    tcase_add_test(t, gets_whose_tokens_name_many_shards_take_turns);
+    suite_add_tcase(s, t);
+    return s;
+}
