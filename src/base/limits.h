@@ -109,8 +109,12 @@
 #define GROUP_INFLIGHT_BYTES   (7u << 20)
 #define GROUP_SCRATCH_BYTES    (16u << 10) /* a larger buffer is freed after use: nothing counts it */
 
+/* entries that may take long to apply: shard/applying.h */
+#define APPLY_TURN_MS        10u   /* of a turn, for all replicas of a node */
+#define APPLY_CHOKED_ENTRIES 16u   /* with more that wait a replica takes no further ones */
+#define APPLY_BEHIND_ENTRIES 1024u /* and so far behind its leader it is not healthy */
+
 /* one node; a part is one of --max-memory, and beyond it only short ones are taken */
-#define APPLY_TURN_MS       10u         /* of a turn, for entries that may take long: shard/applying.h */
 #define NODE_PENDING_MAX    65536u      /* requests that wait, of all kinds */
 #define NODE_PENDING_PART   3u          /* for their bytes */
 #define NODE_GATHERED_PART  8u          /* for answers that scans and mgets are putting together */

@@ -8,6 +8,7 @@
 #include "front/once.h"
 #include "front/router_internal.h"
 #include "proto/pack.h"
+#include "shard/applying.h"
 #include "shard/drift.h"
 
 #define HEALTH_LOOK_MS     1000u
@@ -137,6 +138,8 @@ static void info_filled(const struct router *r, struct buf *reason)
         buf_printf(reason, "shard %u is still being filled here, and has no vote", shard);
     } else if (node_awaits_snapshot(router_node(r), &shard)) {
         buf_printf(reason, "shard %u is far behind here, and waits for a snapshot", shard);
+    } else if (applying_is_behind(router_node(r), &shard)) {
+        buf_printf(reason, "shard %u is far behind here, with entries that take long to apply", shard);
     }
 }
 

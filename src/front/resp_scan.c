@@ -10,9 +10,8 @@
 
 #define SCAN_KEYS_USUAL 10u        /* COUNT, if nobody says */
 #define SCAN_STEPS_MAX  (1u << 20) /* of matching, for one page: about a millisecond */
-#define SCAN_STEPS_TURN                                                                                      \
-    (16 * SCAN_STEPS_MAX) /* for all pages of one turn, as many may come from other nodes; */
-#define SCAN_STEPS_FEW (SCAN_STEPS_MAX / 256) /* then each has so many, and may be empty */
+#define SCAN_STEPS_TURN (1u << 24) /* for all pages of one turn, as many may come from other nodes; */
+#define SCAN_STEPS_FEW  (1u << 12) /* then each has so many, and may be empty */
 
 /* What SCAN may say behind the cursor. */
 struct scan_terms {

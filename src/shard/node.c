@@ -80,6 +80,9 @@ static void node_on_raft(struct node *n, uint32_t from, struct slice body)
         snapshots_offered(n->snapshots, seat->replica, from, &m, node_now(n));
     } else {
         node_count_move(n, group, m.kind == MESSAGE_APPEND && m.append.n > 0 ? body.len : 0);
+        if (m.kind == MESSAGE_APPEND && replica_is_paused(seat->replica)) {
+            seat->owed = m.append.commit;
+        }
         node_disk_admit(n, seat->replica, &m);
         replica_receive(seat->replica, node_now(n), &m);
         if (group_has_forgotten(replica_group(seat->replica), sender)) {

@@ -131,7 +131,7 @@ static bool replica_pause_before(struct replica *r, uint64_t index, const struct
         return false;
     }
     group_pause_applying(r->group);
-    r->paused_at = r->paused_at != 0 ? r->paused_at : group_log_bytes(r->group);
+    r->is_paused = true;
     return true;
 }
 
@@ -376,16 +376,21 @@ void replica_drain(struct replica *r, uint64_t now_ms)
 
 void replica_resume(struct replica *r, uint64_t now_ms)
 {
-    if (r->paused_at != 0) {
+    if (r->is_paused) {
+        r->is_paused = false;
         group_resume_applying(r->group);
         replica_drain(r, now_ms);
-        r->paused_at = r->status.applied < r->status.commit ? r->paused_at : 0;
     }
+}
+
+bool replica_is_paused(const struct replica *r)
+{
+    return r->is_paused;
 }
 
 bool replica_is_choked(const struct replica *r)
 {
-    if (r->paused_at != 0 && group_log_bytes(r->group) >= r->paused_at + r->config.backlog_bytes) {
+    if (r->is_paused && r->status.last - r->status.applied > APPLY_CHOKED_ENTRIES) {
         return true;
     }
     size_t most = r->config.backlog_bytes * (r->status.role == ROLE_LEADER ? 1 : 2);

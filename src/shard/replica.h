@@ -143,11 +143,14 @@ bool replica_is_behind(const struct replica *r);
 /* The journal is far behind, and has something of this replica to write: it is to have no more entries. One
  * of which nothing waits there goes on, or busy shards would leave it no room. What a follower refuses is
  * sent again, so it takes twice as much before: its leader holds back by itself (node_flow.c).
- * The same if its log has grown by backlog_bytes since it had applied all that was committed. */
+ * The same if applying has paused, and more than a few entries wait for it. */
 bool replica_is_choked(const struct replica *r);
 
+/* Committed entries wait for a turn that has time for them (applying.h); go on, if so. */
+bool replica_is_paused(const struct replica *r);
+void replica_resume(struct replica *r, uint64_t now_ms);
+
 /* Events. */
-void replica_resume(struct replica *r, uint64_t now_ms); /* applying, if that has paused */
 void replica_receive(struct replica *r, uint64_t now_ms, const struct message *m);
 void replica_durable(struct replica *r, uint64_t now_ms, uint64_t batch);
 void replica_leader_died(struct replica *r, uint64_t now_ms, uint64_t leader); /* as group_leader_died() */

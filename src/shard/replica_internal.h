@@ -29,8 +29,10 @@ enum expiry {
  * side, or most of its time would be spent waiting for memory. */
 struct replica {
     struct group *group;
-    bool changed; /* the state, since the last turn */
-    bool doubt;   /* the state is in doubt: quarantine */
+    bool changed;    /* the state, since the last turn */
+    bool doubt;      /* the state is in doubt: quarantine */
+    bool is_started; /* replica_new() is over */
+    bool is_paused;  /* applying is */
     enum expiry expiry;
     uint32_t level;  /* feature level of the node's map */
     uint64_t memory; /* what the state took at the last turn, */
@@ -69,9 +71,6 @@ struct replica {
     struct link late;            /* writes that are answered "too late" when it is applied */
     uint64_t overdue;            /* index of this term's last write that finds values and was given up */
     struct buf scratch;          /* encoded commands of one proposal */
-
-    bool is_started;    /* replica_new() is over */
-    uint64_t paused_at; /* bytes of the log when applying first paused; 0: it has caught up since */
 
     struct image *installing; /* during replica_install(): what to take over */
     uint64_t installed;       /* the batch of its mark; 0: it was not wanted */

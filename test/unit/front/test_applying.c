@@ -1,4 +1,5 @@
 /* test_applying.c - many entries that take long are committed at once (shard/applying.h). */
+#include "front/info.h"
 #include "proto/token.h"
 #include "shard/node_internal.h"
 #include "unit/front/ask.h"
@@ -136,27 +137,32 @@ START_TEST(a_replica_that_has_paused_shows_no_old_state_to_who_wants_the_latest)
 }
 END_TEST
 
-START_TEST(a_replica_that_has_paused_takes_no_more_than_a_backlog)
+static void check_health(uint32_t node, const char *reason)
 {
-    enum { LARGE = 1u << 20, PUTS = JOURNAL_BACKLOG_BYTES / LARGE * 2 };
-    static const uint8_t value[LARGE];
+    struct info_check check = {0};
+    info_first_failure(w->hosts[node].router, &check);
+    ck_assert_str_eq(buf_text(&check.reason), reason);
+    buf_fini(&check.reason);
+}
+
+/* Or it could be elected, and the shard would stand still until it had applied all. */
+START_TEST(the_log_of_a_slow_follower_falls_behind_with_its_state)
+{
+    enum { ROUNDS = 2 * APPLY_BEHIND_ENTRIES / WRITES };
     uint32_t follower = leave_behind();
-    struct replica *r = world_replica(w, follower, 1);
-    struct request p = put(keys[1], "");
-    p.value = slice_of(value, sizeof value);
-    for (unsigned i = 0; i < PUTS; i++) {
-        submit(i, world_leader(w, 1), p);
+    uint32_t leader = world_leader(w, 1);
+    check_health(follower, "");
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        for (unsigned i = 0; i < WRITES; i++) {
+            submit(i, leader, swap(1));
+        }
+        await(WRITES);
     }
-    uint64_t most = 0;
-    for (uint64_t last = status(follower)->commit; status(follower)->applied < last; pass_ms(w, 1)) {
-        most = group_log_bytes(replica_group(r));
-    }
-    ck_assert_uint_ge(most, JOURNAL_BACKLOG_BYTES);
-    ck_assert_uint_le(most, JOURNAL_BACKLOG_BYTES + 3 * LARGE);
-    await(WRITES);
-    pass_ms(w, 2000);
-    ck_assert_uint_eq(status(follower)->applied, status(world_leader(w, 1))->commit);
-    ck_assert(!replica_is_choked(r));
+    ck_assert_uint_lt(status(follower)->last + APPLY_BEHIND_ENTRIES / 2, status(leader)->last);
+    check_health(follower, "shard 1 is far behind here, with entries that take long to apply");
+    pass_ms(w, 10000);
+    ck_assert_uint_eq(status(follower)->applied, status(leader)->commit);
+    check_health(follower, "");
 }
 END_TEST
 
@@ -215,7 +221,7 @@ Suite *applying_suite(void)
     tcase_add_test(t, a_turn_applies_no_more_than_it_has_time_for);
     tcase_add_test(t, shards_go_on_in_turn_and_plain_writes_of_others_do_not_wait);
     tcase_add_loop_test(t, a_replica_that_has_paused_shows_no_old_state_to_who_wants_the_latest, 0, 2);
-    tcase_add_test(t, a_replica_that_has_paused_takes_no_more_than_a_backlog);
+    tcase_add_test(t, the_log_of_a_slow_follower_falls_behind_with_its_state);
     tcase_add_test(t, a_node_starts_as_far_as_it_was);
     tcase_add_test(t, gets_whose_tokens_name_many_shards_take_turns);
     suite_add_tcase(s, t);
