@@ -68,6 +68,7 @@ struct twin {
     struct applied *applied; /* index i at i - 1 */
     size_t n;
     size_t cap;
+    uint64_t committed; /* the highest index that anybody has taken for that; applying may come later */
     struct config_seen *configs; /* TWIN_CONFIGS_MAX */
     size_t configs_n;
     uint64_t *leaders; /* by term: replica id; 0: none */

@@ -195,17 +195,23 @@ static bool rule_majority(const struct looked *l, uint64_t index, uint64_t hash,
     return holders > members_voters(m) / 2;
 }
 
-/* The first to apply an entry is its leader, or one who heard of the commit: a majority of the voters has it,
- * those of the configuration then in use. That may stand behind the entry, or the entry may have been
- * committed by the one before. */
-static void rule_committed(const struct looked *l, uint64_t index, const struct shadow_entry *mine)
+/* The first to take entries for committed is their leader: a majority of the voters has each, those of the
+ * configuration then in use. That may stand behind the entry, or the entry may have been committed by the one
+ * before. It is judged then: the first to apply it may be a follower that has not got that configuration. */
+static void rule_committed(const struct looked *l, uint64_t commit)
 {
     const struct shadow *s = l->shadow;
-    uint64_t latest = s->log[s->n - 1].members;
-    if (index > 1 && !rule_majority(l, index, mine->hash, mine->members) &&
-        !rule_majority(l, index, mine->hash, latest)) { /* entry 1 is what everyone starts with */
-        VIOLATION(l, "commits entry %llu of term %llu, which is durable on no majority", (ull)index,
-                  (ull)mine->term);
+    while (l->twin->committed < commit) {
+        uint64_t index = ++l->twin->committed;
+        const struct shadow_entry *e = shadow_at(s, index);
+        if (e == NULL) {
+            VIOLATION(l, "commits entry %llu, which it has not", (ull)index);
+        }
+        if (index > 1 && !rule_majority(l, index, e->hash, e->members) && /* all start with entry 1 */
+            !rule_majority(l, index, e->hash, s->log[s->n - 1].members)) {
+            VIOLATION(l, "commits entry %llu of term %llu, which is durable on no majority", (ull)index,
+                      (ull)e->term);
+        }
     }
 }
 
@@ -223,7 +229,7 @@ void rule_apply(const struct looked *l, uint64_t index, const struct entry *entr
         }
         return;
     }
-    rule_committed(l, index, mine);
+    rule_committed(l, index);
     uint64_t term = s->durable.term > mine->term ? s->durable.term : mine->term;
     twin_apply(l->o, l->group, mine, entry, term);
 }
@@ -283,6 +289,7 @@ void rule_status(const struct looked *l, const struct group *g)
         VIOLATION(l, "commit index back from %llu to %llu", (ull)s->commit, (ull)status.commit);
     }
     s->commit = status.commit;
+    rule_committed(l, status.commit);
     if (status.last != s->n || status.applied != s->applied) {
         VIOLATION(l, "says its log ends at %llu and is applied up to %llu, seen was %zu and %llu",
                   (ull)status.last, (ull)status.applied, s->n, (ull)s->applied);
