@@ -42,10 +42,15 @@ void asked_done(struct router_call *call, const struct reply *reply)
     }
 }
 
+void ask_begin(struct world *w, uint32_t node, struct request request, struct asked *a)
+{
+    *a = (struct asked){.call = {.request = request, .cb = asked_done}};
+    router_submit(w->hosts[node].router, &a->call);
+}
+
 void ask(struct world *w, uint32_t node, const struct request *request, struct asked *a)
 {
-    *a = (struct asked){.call = {.request = *request, .cb = asked_done}};
-    router_submit(w->hosts[node].router, &a->call);
+    ask_begin(w, node, *request, a);
     for (uint64_t end = w->now_ms + 20000; !a->done && w->now_ms < end;) {
         world_step(w, w->now_ms + 1);
     }

@@ -20,7 +20,10 @@ struct asked {
 /* The callback of a call within a struct asked. */
 void asked_done(struct router_call *call, const struct reply *reply);
 
-/* Ask that node and let time pass until it answers. */
+/* Ask that node; no time passes. */
+void ask_begin(struct world *w, uint32_t node, struct request request, struct asked *a);
+
+/* The same, and let time pass until it answers. */
 void ask(struct world *w, uint32_t node, const struct request *request, struct asked *a);
 
 /* Put so many keys, k0 and on, through that node, each with a value that does not compress. */

@@ -182,8 +182,7 @@ START_TEST(a_leader_that_gets_too_many_writes_makes_no_outage)
             if (a->done) {
                 ck_assert(a->reply.err == DKV_OK || world->now_ms >= a->call.came_ms + WORLD_ELECTION_MS);
                 refused += a->reply.err == DKV_UNAVAILABLE;
-                *a = (struct asked){.call = {.request = put("k", large), .cb = asked_done}};
-                router_submit(world->hosts[node].router, &a->call);
+                ask_begin(world, node, put("k", large), a);
             }
         }
         pass_ms(world, 1);

@@ -34,8 +34,7 @@ static struct request swap(uint32_t shard)
 
 static void submit(unsigned i, uint32_t node, struct request q)
 {
-    writes[i] = (struct asked){.call = {.request = q, .cb = asked_done}};
-    router_submit(w->hosts[node].router, &writes[i].call);
+    ask_begin(w, node, q, &writes[i]);
 }
 
 static unsigned done(unsigned from, unsigned to)

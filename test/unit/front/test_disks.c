@@ -535,8 +535,7 @@ static uint64_t committed(uint32_t node, uint32_t shard)
 static void put_on(uint32_t node, const char *key, const char *value, struct asked *a)
 {
     if (a->done) {
-        *a = (struct asked){.call = {.request = put(key, value), .cb = asked_done}};
-        router_submit(world->hosts[node].router, &a->call);
+        ask_begin(world, node, put(key, value), a);
     }
 }
 

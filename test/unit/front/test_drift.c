@@ -497,8 +497,7 @@ START_TEST(a_state_is_rebuilt_at_the_first_attempt_however_much_is_written_meanw
     uint64_t index = fetch_at(node)->id.index;
     world->hosts[node].jobs_ms = world->now_ms + FOUND_MS;
     for (size_t i = 0; i < sizeof puts / sizeof puts[0]; i++) {
-        puts[i] = (struct asked){.call = {.request = put("later", "v"), .cb = asked_done}};
-        router_submit(world->hosts[world_leader(world, SHARD)].router, &puts[i].call);
+        ask_begin(world, world_leader(world, SHARD), put("later", "v"), &puts[i]);
     }
     expect_repair(node);
     ck_assert_uint_eq(replica_status(world_replica(world, node, SHARD))->snapshot, index);

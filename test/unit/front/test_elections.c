@@ -38,8 +38,7 @@ static void write_to_all_shards(uint32_t node)
         struct asked *a = &writers[node][k];
         if (a->done) {
             struct request p = put(key_in(world, k + 1, keys[k]), "v");
-            *a = (struct asked){.call = {.request = p, .cb = asked_done}};
-            router_submit(world->hosts[node].router, &a->call);
+            ask_begin(world, node, p, a);
         }
     }
 }

@@ -72,8 +72,7 @@ static struct request of_client(struct request q, unsigned client, uint32_t node
 
 static void submit(unsigned i, uint32_t node, struct request q)
 {
-    writes[i] = (struct asked){.call = {.request = q, .cb = asked_done}};
-    router_submit(world->hosts[node].router, &writes[i].call);
+    ask_begin(world, node, q, &writes[i]);
 }
 
 static unsigned ended_as(dkv_err err)

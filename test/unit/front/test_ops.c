@@ -573,8 +573,7 @@ START_TEST(who_watches_sees_what_is_pushed_out_in_the_same_turn)
     uint8_t token[sizeof watch.token];
     memcpy(token, watch.token, watch.token_len);
     q.token = slice_of(token, watch.token_len);
-    watch = (struct asked){.call = {.request = q, .cb = asked_done}};
-    router_submit(w->hosts[1].router, &watch.call);
+    ask_begin(w, 1, q, &watch);
     pass_ms(w, 10);
     ck_assert(!watch.done);
     for (size_t i = 0; i < 6; i++) {

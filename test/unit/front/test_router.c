@@ -487,8 +487,7 @@ START_TEST(many_puts_at_once_do_not_overshoot_the_memory_limit)
     for (int i = 0; i < PUTS; i++) {
         snprintf(keys[i], sizeof keys[i], "k%d", i);
         struct request p = put_bytes(slice_str(keys[i]), slice_of(value, sizeof value));
-        many[i] = (struct asked){.call = {.request = p, .cb = asked_done}};
-        router_submit(w->hosts[1].router, &many[i].call);
+        ask_begin(w, 1, p, &many[i]);
     }
     for (uint64_t end = w->now_ms + 2000; w->now_ms < end;) {
         world_step(w, end);

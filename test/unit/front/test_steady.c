@@ -30,8 +30,7 @@ static void keep_writing(const struct request *q, unsigned n, uint64_t ms)
     for (uint64_t end = world->now_ms + ms; world->now_ms < end; pass_ms(world, 10)) {
         for (unsigned i = 0; i < n; i++) {
             if (writers[i].done) {
-                writers[i] = (struct asked){.call = {.request = *q, .cb = asked_done}};
-                router_submit(world->hosts[1].router, &writers[i].call);
+                ask_begin(world, 1, *q, &writers[i]);
             }
         }
     }
@@ -75,8 +74,7 @@ START_TEST(entries_get_through_a_link_that_requests_keep_full)
     large.timeout_ms = 20000;
     for (size_t i = 0; i < 2; i++) {
         keep_writing(&large, WRITERS, 50);
-        lights[i] = (struct asked){.call = {.request = small, .cb = asked_done}};
-        router_submit(world->hosts[1].router, &lights[i].call);
+        ask_begin(world, 1, small, &lights[i]);
     }
     keep_writing(&large, WRITERS, 600);                         /* several fills of the link */
     ck_assert(lights[1].done && lights[1].reply.err == DKV_OK); /* with node 3 */
