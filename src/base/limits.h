@@ -65,6 +65,8 @@
 /* connections of clients */
 #define CONNS_MAX             10000u     /* --max-conns */
 #define CONN_INFLIGHT_MAX     1024u      /* requests; then reading stops */
+#define CONN_INFLIGHT_FEW     8u         /* the same for one that is answered in order, */
+#define CONNS_INFLIGHT_MANY   49152u     /* while all together have so many: 3/4 of NODE_PENDING_MAX */
 #define CONN_INFLIGHT_BYTES   (8u << 20) /* of requests in flight; then reading stops */
 #define CONN_OUTPUT_BYTES_MAX (8u << 20) /* unread replies; then reading stops */
 #define CONN_FIRST_BYTE_MS    10000u /* one that never spoke keeps its place for; an HTTP head comes within */
@@ -111,8 +113,9 @@
 
 /* entries that may take long to apply: shard/applying.h */
 #define APPLY_TURN_MS        10u   /* of a turn, for all replicas of a node */
+#define APPLY_LITTLE_MS      2u    /* as much again is for those that need less than this */
 #define APPLY_CHOKED_ENTRIES 16u   /* with more that wait a replica takes no further ones */
-#define APPLY_BEHIND_ENTRIES 1024u /* and so far behind its leader it is not healthy */
+#define APPLY_BEHIND_ENTRIES 1024u /* a node whose replicas together lack more is not healthy */
 
 /* one node; a part is one of --max-memory, and beyond it only short ones are taken */
 #define NODE_PENDING_MAX    65536u      /* requests that wait, of all kinds */

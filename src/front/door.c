@@ -24,7 +24,7 @@
 #define INPUT_BYTES_KEPT  (16u << 10)
 #define OUTPUT_BYTES_KEPT 512u
 
-/* Of one connection in one turn: bytes of requests that are begun, and of answers that are there at once. */
+/* The work of a turn: bytes of requests that are begun, and of answers that are there at once. */
 #define TURN_BYTES_MAX (1u << 20)
 #define TURN_BYTES     32u /* and for each request, however short */
 
@@ -112,14 +112,26 @@ void door_bad_input(struct conn *c, dkv_err err)
     door_break(c);
 }
 
+/* Who comes first may have all of the turn. When that is gone, each still has an equal part of as much again,
+ * so whoever asks for little never waits for those who ask for much. */
+static void conn_count_work(struct conn *c, size_t bytes)
+{
+    struct door *d = c->door;
+    c->turn_bytes += bytes;
+    d->turn_bytes += bytes;
+    if (d->turn_bytes >= TURN_BYTES_MAX && c->turn_bytes >= TURN_BYTES_MAX / d->conn_count) {
+        c->has_had_turn = true;
+        door_touch(c); /* it goes on in the next one */
+    }
+}
+
 /* Begin every whole request at the front of in, while there is room, and others need not wait for long.
  * Returns how many bytes were used; what stands behind them is a request that begins now. */
 static size_t conn_parse(struct conn *c, struct slice in)
 {
     size_t used = 0;
     c->behind = false;
-    while (used < in.len && !door_is_full(c) && !c->broken && !c->door->closing &&
-           c->turn_bytes < TURN_BYTES_MAX) {
+    while (used < in.len && !door_is_full(c) && !c->broken && !c->door->closing && !c->has_had_turn) {
         struct slice rest = slice_of(in.data + used, in.len - used);
         size_t len = 0;
         dkv_err err = c->protocol->cut(c, rest, &len);
@@ -135,14 +147,11 @@ static size_t conn_parse(struct conn *c, struct slice in)
         if (c->behind) {
             break;
         }
-        c->turn_bytes += TURN_BYTES + len + c->out.len + c->waiting_bytes - answers;
+        conn_count_work(c, TURN_BYTES + len + c->out.len + c->waiting_bytes - answers);
         used += len;
     }
     if (used > 0) {
         c->begun_ms = router_now(c->door->router);
-    }
-    if (c->turn_bytes >= TURN_BYTES_MAX) {
-        door_touch(c); /* it goes on in the next turn */
     }
     return used;
 }
@@ -150,12 +159,12 @@ static size_t conn_parse(struct conn *c, struct slice in)
 /* Nothing is to be answered any more, nor is there more that could be looked at in this turn. */
 static bool conn_is_done(const struct conn *c)
 {
-    return c->inflight == 0 && door_unsent(c) == 0 && c->turn_bytes < TURN_BYTES_MAX;
+    return c->inflight == 0 && door_unsent(c) == 0 && !c->has_had_turn;
 }
 
 static bool conn_has_enough(const struct conn *c)
 {
-    return door_is_full(c) || c->in.len > REQUEST_BYTES_MAX;
+    return door_is_full(c) || c->has_had_turn || c->in.len > REQUEST_BYTES_MAX;
 }
 
 static void conn_pause(struct conn *c, bool pause)
@@ -338,6 +347,7 @@ static void conn_flush(struct conn *c)
         return;
     }
     c->turn_bytes = 0;
+    c->has_had_turn = false;
     conn_resume(c);
     door_count_bytes(c);
 }
@@ -366,6 +376,7 @@ void door_turn(struct door *d)
 {
     struct link now;
     struct link *item;
+    d->turn_bytes = 0;
     list_detach(&d->dirty, &now);
     while ((item = list_pop(&now)) != NULL) {
         conn_flush(CONTAINER(item, struct conn, dirty));

@@ -14,7 +14,8 @@
  * no answer for CONN_WRITE_STALL_MS.
  *
  * All connections together take up to CONNS_MEMORY_PART of the router's limit: near it each gets less, over
- * it some are closed (door_share.c).
+ * it some are closed (door_share.c). While all have CONNS_INFLIGHT_MANY requests in flight, one of Redis has
+ * CONN_INFLIGHT_FEW. They share each turn of the loop, too, or heartbeats would wait for their pipelines.
  */
 #ifndef DKV_FRONT_DOOR_H
 #define DKV_FRONT_DOOR_H

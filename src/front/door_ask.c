@@ -138,9 +138,18 @@ bool door_holds_much(const struct conn *c)
     return door_unsent(c) + c->waiting_bytes >= door_share(c->door, CONN_OUTPUT_BYTES_MAX);
 }
 
+/* Answers that wait for their turn keep the memory of their requests, however short both are, and the
+ * router's bound does not count them. Nor would refusals help: they wait likewise. */
+static bool conn_has_many(const struct conn *c)
+{
+    return c->inflight >= CONN_INFLIGHT_FEW &&
+           (c->inflight >= CONN_INFLIGHT_MAX ||
+            (c->door->inflight >= CONNS_INFLIGHT_MANY && c->protocol->in_order));
+}
+
 bool door_is_full(const struct conn *c)
 {
-    return c->inflight >= CONN_INFLIGHT_MAX ||
+    return conn_has_many(c) ||
            (c->inflight > 0 && c->inflight_bytes >= door_share(c->door, CONN_INFLIGHT_BYTES)) ||
            door_holds_much(c);
 }

@@ -102,6 +102,7 @@ struct door {
     uint32_t conns_max;
     uint64_t full_ms;          /* turning away is logged once a second at most */
     uint32_t inflight;         /* requests of all connections */
+    size_t turn_bytes;         /* the work of this turn, see door.c */
     const struct conn *writer; /* who asked for the last write, to be compared only, */
     uint64_t wrote_ms;         /* and when */
     uint64_t sweep_ms;
@@ -133,14 +134,15 @@ struct conn {
     uint32_t later;        /* asks that are to be sent again */
     size_t expected_bytes; /* that those sent again will take */
     size_t taken_bytes;    /* its part of the door's */
-    size_t turn_bytes;     /* the work of this turn, see door.c */
+    size_t turn_bytes;     /* likewise */
     uint64_t since_ms;     /* of its beginning */
     uint64_t begun_ms;     /* when the request that begins in in began, or had its last reason to wait */
     bool paused;
-    bool behind;  /* the request that begins in is whole, and waits for others */
-    bool ended;   /* the client sends nothing more */
-    bool broken;  /* closing: no more requests */
-    bool evicted; /* closed, for the memory it took */
+    bool has_had_turn; /* it begins no more requests in this one */
+    bool behind;       /* the request that begins in is whole, and waits for others */
+    bool ended;        /* the client sends nothing more */
+    bool broken;       /* closing: no more requests */
+    bool evicted;      /* closed, for the memory it took */
 };
 
 /* Memory for a request: size bytes, zero, that begin with an ask, and behind them the copy of its bytes that

@@ -1,0 +1,108 @@
+/* test_crowd.c - many Redis clients at once, each with a deep pipeline of short requests. */
+#include "front/door_internal.h"
+#include "unit/front/ask.h"
+#include "unit/front/guest.h"
+#include "unit/front/suites.h"
+
+#define CROWD 64u
+#define PING  "PING\r\n"
+#define PONG  "+PONG\r\n"
+
+static struct hall hall;
+static struct guest crowd[CROWD];
+
+static void setup(void)
+{
+    hall_open(&hall, running_large(1, 2), 1);
+    for (unsigned i = 0; i < CROWD; i++) {
+        guest_call(&crowd[i], &hall);
+    }
+}
+
+static void teardown(void)
+{
+    for (unsigned i = 0; i < CROWD; i++) {
+        guest_fini(&crowd[i]);
+    }
+    hall_close(&hall);
+    world_free(hall.world);
+}
+
+static const struct conn *conn(unsigned i)
+{
+    return crowd[i].at_door->owner;
+}
+
+/* The door reads this now: first, and so many pings behind it. */
+static void arrive(unsigned i, const char *first, unsigned pings)
+{
+    struct buf text = {0};
+    buf_put_text(&text, first);
+    while (pings-- > 0) {
+        buf_put_text(&text, PING);
+    }
+    crowd[i].at_door->events->on_data(crowd[i].at_door, buf_slice(&text));
+    buf_fini(&text);
+}
+
+/* Pings that are answered, and have not left. */
+static size_t answered(unsigned i)
+{
+    return conn(i)->out.len / strlen(PONG);
+}
+
+START_TEST(pipelines_share_a_turn_and_who_asks_for_little_passes_them)
+{
+    enum { PINGS = 5000, LAST = CROWD - 1 };
+    for (unsigned i = 0; i < LAST; i++) {
+        arrive(i, "", PINGS);
+    }
+    arrive(LAST, "", 10);
+    ck_assert_uint_eq(answered(0), PINGS);
+    ck_assert_uint_eq(answered(LAST), 10);
+    ck_assert(conn(LAST - 1)->paused);
+    for (unsigned turn = 0; turn < 2; turn++) {
+        size_t all = 0;
+        for (unsigned i = 0; i < CROWD; i++) {
+            all += answered(i);
+        }
+        ck_assert_uint_gt(all, 4 * PINGS);
+        ck_assert_uint_lt(all, 10 * PINGS);
+        ck_assert_uint_gt(answered(LAST - 1), 0);
+        ck_assert_uint_eq(door_deadline(hall.door), 0);
+        door_turn(hall.door);
+    }
+    hall_settle(&hall);
+    for (unsigned i = 0; i < LAST; i++) {
+        ck_assert_uint_eq(crowd[i].heard.len, PINGS * strlen(PONG));
+    }
+}
+END_TEST
+
+START_TEST(answers_that_wait_behind_slow_writes_have_a_bound_together)
+{
+    hall.world->hosts[1].write_ms = 300;
+    for (unsigned i = 0; i < CROWD; i++) {
+        arrive(i, "SET k v\r\n", CONN_INFLIGHT_MAX);
+    }
+    hall_pass(&hall, 100);
+    ck_assert_uint_ge(hall.door->inflight, CONNS_INFLIGHT_MANY);
+    ck_assert_uint_le(hall.door->inflight, CONNS_INFLIGHT_MANY + CROWD * CONN_INFLIGHT_FEW);
+    hall_settle(&hall);
+    for (unsigned i = 0; i < CROWD; i++) {
+        ck_assert_uint_eq(crowd[i].heard.len, strlen("+OK\r\n") + CONN_INFLIGHT_MAX * strlen(PONG));
+    }
+}
+END_TEST
+
+Suite *crowd_suite(void)
+{
+    Suite *s = suite_create("crowd");
+    TCase *t = tcase_create("crowd");
+    tcase_set_timeout(t, 60);
+    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_add_test(t, pipelines_share_a_turn_and_who_asks_for_little_passes_them);
+    tcase_add_test(t, answers_that_wait_behind_slow_writes_have_a_bound_together);
+    suite_add_tcase(s, t);
+    return s;
+}
