@@ -14,6 +14,12 @@ uint16_t promise_cluster(const struct router_call *call)
     return TOKEN_CLUSTER(node_map(router_node(call->router))->cluster);
 }
 
+bool promise_is_made_up(const struct router_call *call, const struct token *t)
+{
+    return t->n > 0 && !token_is_foreign(t, promise_cluster(call)) &&
+           t->place[t->n - 1].shard >= node_map(router_node(call->router))->shard_count;
+}
+
 dkv_err promise_take(struct router_call *call)
 {
     struct promise *p = &call->promise;
@@ -26,8 +32,7 @@ dkv_err promise_take(struct router_call *call)
         token_fini(&p->seen); /* it says nothing here, nor may it where it is passed on or logged */
         call->request.token = (struct slice){0};
     }
-    uint32_t last = p->seen.n == 0 ? 0 : p->seen.place[p->seen.n - 1].shard;
-    return last < node_map(router_node(call->router))->shard_count ? err : DKV_MALFORMED;
+    return promise_is_made_up(call, &p->seen) ? DKV_MALFORMED : err;
 }
 
 static uint64_t later(uint64_t a, uint64_t b)

@@ -29,10 +29,14 @@ void promise_fini(struct promise *p);
 /* What tokens made here say of their cluster. */
 uint16_t promise_cluster(const struct router_call *call);
 
+/* Does this token or cursor name a shard that its cluster has not? That would be repeated in every answer,
+ * and a write would leave it in the token of every later reader. */
+bool promise_is_made_up(const struct router_call *call, const struct token *t);
+
 /* Take the token that the asker brought; at a second attempt nothing happens. One of another cluster says
  * nothing here and is taken out of the request. That holds when this cluster was made of what was left of
- * that one (dkvctl recover), too: all its replicas begin with all of that. DKV_MALFORMED, also if it names a
- * shard that there is not: a write would leave that in the token of every later reader. */
+ * that one (dkvctl recover), too: all its replicas begin with all of that. DKV_MALFORMED, also if it is made
+ * up. */
 dkv_err promise_take(struct router_call *call) MUST_CHECK;
 
 /* The state of that replica, as it is now, makes the answer. */

@@ -104,7 +104,7 @@ struct scan_found {
     uint32_t n;
     struct slice next; /* where the next page begins; empty: this was the last */
     uint64_t steps;    /* that are left */
-    bool is_stuck;     /* the pattern takes too long for a single key */
+    bool is_stuck;     /* the steps did not suffice for the first key */
 };
 
 static void scan_match(struct scan_found *found, const struct pack_value *page, struct slice pattern,
@@ -112,7 +112,6 @@ static void scan_match(struct scan_found *found, const struct pack_value *page, 
 {
     const struct resp_out out = {.to = &found->keys, .version = version};
     const struct pack_value *items = pack_find(page, "items");
-    bool has_all_steps = found->steps == SCAN_STEPS_MAX;
     uint32_t n = 0;
     (void)pack_get_array(items, &n);
     (void)pack_get_bytes(pack_find(page, "next"), &found->next);
@@ -122,7 +121,7 @@ static void scan_match(struct scan_found *found, const struct pack_value *page, 
         bool matches = glob_match(pattern, key, &found->steps);
         if (found->steps == 0) {
             found->next = key;
-            found->is_stuck = i == 0 && has_all_steps;
+            found->is_stuck = i == 0;
             return;
         }
         if (matches) {
@@ -147,7 +146,7 @@ enum told resp_scan_tell(struct resp_ask *a, const struct reply *reply, const st
     }
     scan_match(&found, page, terms.pattern, out->version);
     d->resp.scan_steps += steps - found.steps;
-    if (found.is_stuck) {
+    if (found.is_stuck && steps == SCAN_STEPS_MAX) {
         resp_fail(out, "this pattern takes too long to match");
         buf_fini(&found.keys);
         return TOLD;

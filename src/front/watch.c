@@ -655,13 +655,6 @@ static void watch_begin(struct router_call *call, uint32_t shard, struct token *
     watch_settle(w, call->request.forwarded && w->answer_ms < look_ms); /* then it would be too late */
 }
 
-/* It names a shard that its cluster has not, and would be repeated with that in every answer. */
-static bool watch_is_padded(const struct router_call *call, const struct token *cursor)
-{
-    return cursor->n > 0 && !token_is_foreign(cursor, promise_cluster(call)) &&
-           cursor->place[cursor->n - 1].shard >= node_map(router_node(call->router))->shard_count;
-}
-
 void watch_route(struct router_call *call)
 {
     uint32_t shard = 0;
@@ -670,7 +663,7 @@ void watch_route(struct router_call *call)
         return;
     }
     dkv_err err = token_decode(call->request.token, &cursor);
-    if (err == DKV_MALFORMED || cursor.now || watch_is_padded(call, &cursor)) {
+    if (err == DKV_MALFORMED || cursor.now || promise_is_made_up(call, &cursor)) {
         token_fini(&cursor);
         router_fail(call, DKV_BAD_REQUEST, "the cursor makes no sense");
     } else if (err != DKV_OK) {
