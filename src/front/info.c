@@ -8,7 +8,6 @@
 #include "front/once.h"
 #include "front/router_internal.h"
 #include "proto/pack.h"
-#include "shard/applying.h"
 #include "shard/drift.h"
 
 #define HEALTH_LOOK_MS     1000u
@@ -134,11 +133,12 @@ static void info_voting(const struct router *r, struct buf *reason)
 static void info_filled(const struct router *r, struct buf *reason)
 {
     uint32_t shard = 0;
-    if (node_is_filling(router_node(r), &shard)) {
+    enum node_lag lag = node_lag(router_node(r), &shard);
+    if (lag == LAG_FILLING) {
         buf_printf(reason, "shard %u is still being filled here, and has no vote", shard);
-    } else if (node_awaits_snapshot(router_node(r), &shard)) {
+    } else if (lag == LAG_SNAPSHOT) {
         buf_printf(reason, "shard %u is far behind here, and waits for a snapshot", shard);
-    } else if (applying_is_behind(router_node(r), &shard)) {
+    } else if (lag == LAG_APPLYING) {
         buf_printf(reason, "shard %u is far behind here, with entries that take long to apply", shard);
     }
 }

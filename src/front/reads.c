@@ -218,6 +218,8 @@ static void reads_on_ready(struct replica_read *op, dkv_err err)
         reads_stray(call);
     } else if (err == DKV_UNAVAILABLE && router_now(call->router) < call->patience_ms) {
         router_wait(call); /* it had half of that, and leads since */
+    } else if (err == DKV_UNAVAILABLE && replica != NULL && replica_status(replica)->paused) {
+        router_fail(call, err, "the shard is busy with entries that take long to apply");
     } else if (err != DKV_OK) {
         router_again(call, err);
     } else if (op->wait == WAIT_INDEX) {

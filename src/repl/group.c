@@ -512,6 +512,7 @@ void group_status(const struct group *g, struct group_status *out)
         .ready = core.state == CORE_LEADER && group_term_at(g, g->applied) == core.term,
         .transferring = core.transferring,
         .installing = core.installing,
+        .paused = g->paused,
     };
 }
 

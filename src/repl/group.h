@@ -230,6 +230,7 @@ struct group_status {
     bool ready;        /* leader, and an entry of its own term is applied: may serve reads and changes */
     bool transferring; /* leader, handing over */
     bool installing;   /* a received snapshot is on its way to the disk */
+    bool paused;       /* applying is: group_pause_applying() */
 };
 
 /* As of the last event. */

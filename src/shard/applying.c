@@ -3,19 +3,6 @@
 
 #include "shard/node_internal.h"
 
-bool applying_is_behind(const struct node *n, uint32_t *shard)
-{
-    for (uint32_t i = 0; i < n->seat_count; i++) {
-        const struct seat *seat = &n->seats[i];
-        if (seat->replica != NULL &&
-            replica_status(seat->replica)->applied + APPLY_BEHIND_ENTRIES < seat->owed) {
-            *shard = seat->shard;
-            return true;
-        }
-    }
-    return false;
-}
-
 void applying_turn(struct node *n, uint64_t now_ms)
 {
     struct applying *a = &n->applying;

@@ -4,10 +4,12 @@
  * by many clients, in many shards, or at a follower that has been away. Meanwhile no heartbeat would leave.
  * So entries that may take long are timed. When they have used up the turn's time, a replica pauses before
  * the next such one; those that have paused go on in later turns, round-robin. To all that reads the state,
- * an entry that waits so is like one of whose commit this node has not heard yet.
+ * an entry that waits so is like one of whose commit this node has not heard yet. A whole round may take
+ * long, so replicas that need little have a second such time (like the sparse flows of FQ-CoDel, RFC 8290).
  *
  * Elections and hand-overs go by the log, and the winner serves nothing until it has applied all of that. So
- * the log must not run ahead: a replica that has paused takes no more entries (replica_is_choked()).
+ * the log must not run far ahead: a replica that has paused takes no more entries (replica_is_choked()). What
+ * it has taken by then is bounded only by GROUP_INFLIGHT_ENTRIES.
  *
  * Rejected: leaders that propose few such entries at a time. They cannot know which will take long, their
  * shards add up, and followers that catch up are not helped. */
@@ -33,9 +35,12 @@ static inline bool applying_is_spent(const struct applying *a)
     return a->spent_ms >= APPLY_TURN_MS;
 }
 
-/* Is there a replica here that had to pause, and is still far behind what its leader had committed then? Then
- * its shard. */
-bool applying_is_behind(const struct node *n, uint32_t *shard);
+/* For another entry of a replica that began when from_ms were spent. */
+static inline bool applying_has_time(const struct applying *a, uint64_t from_ms)
+{
+    return !applying_is_spent(a) ||
+           (a->spent_ms - from_ms < APPLY_LITTLE_MS && a->spent_ms < 2 * APPLY_TURN_MS);
+}
 
 /* A turn begins. */
 void applying_turn(struct node *n, uint64_t now_ms);

@@ -28,7 +28,8 @@ void balance_role(struct node *n, struct seat *seat)
 static bool balance_is_fit(const struct seat *seat)
 {
     const struct group_status *s = replica_status(seat->replica);
-    return s->applied == s->commit && !replica_in_doubt(seat->replica) && replica_votes(seat->replica);
+    return s->applied == s->commit && s->applied >= seat->owed && !replica_in_doubt(seat->replica) &&
+           replica_votes(seat->replica);
 }
 
 static void balance_on_answer(struct forward *f, const struct reply *reply)

@@ -80,11 +80,11 @@ static void node_on_raft(struct node *n, uint32_t from, struct slice body)
         snapshots_offered(n->snapshots, seat->replica, from, &m, node_now(n));
     } else {
         node_count_move(n, group, m.kind == MESSAGE_APPEND && m.append.n > 0 ? body.len : 0);
-        if (m.kind == MESSAGE_APPEND && replica_is_paused(seat->replica)) {
-            seat->owed = m.append.commit;
-        }
         node_disk_admit(n, seat->replica, &m);
         replica_receive(seat->replica, node_now(n), &m);
+        if (m.kind == MESSAGE_APPEND && replica_status(seat->replica)->paused) {
+            seat->owed = m.append.commit;
+        }
         if (group_has_forgotten(replica_group(seat->replica), sender)) {
             node_disown(n, from);
         }
@@ -495,28 +495,23 @@ bool node_is_voting(const struct node *n)
     return n->state == NODE_VOTING;
 }
 
-bool node_is_filling(const struct node *n, uint32_t *shard)
+enum node_lag node_lag(const struct node *n, uint32_t *shard)
 {
-    for (uint32_t i = 0; n->join.life > 1 && i < n->seat_count; i++) {
-        if (n->seats[i].moves_in) {
-            *shard = n->seats[i].shard;
-            return true;
-        }
-    }
-    return false;
-}
-
-bool node_awaits_snapshot(const struct node *n, uint32_t *shard)
-{
+    uint64_t unapplied = 0;
     for (uint32_t i = 0; i < n->seat_count; i++) {
         const struct seat *seat = &n->seats[i];
-        if (seat->offered != 0 && seat->replica != NULL &&
-            replica_status(seat->replica)->applied < seat->offered) {
+        uint64_t applied = seat->replica == NULL ? UINT64_MAX : replica_status(seat->replica)->applied;
+        unapplied += applied < seat->owed ? seat->owed - applied : 0;
+        enum node_lag lag = seat->moves_in && n->join.life > 1 ? LAG_FILLING
+                            : applied < seat->offered          ? LAG_SNAPSHOT
+                            : unapplied > APPLY_BEHIND_ENTRIES ? LAG_APPLYING
+                                                               : LAG_NONE;
+        if (lag != LAG_NONE) {
             *shard = seat->shard;
-            return true;
+            return lag;
         }
     }
-    return false;
+    return LAG_NONE;
 }
 
 struct replica *node_replica(struct node *n, uint32_t shard)

@@ -192,11 +192,15 @@ bool node_is_voting(const struct node *n);
  * not said what its first map is, no more than any peer greeted with. */
 uint32_t node_level(const struct node *n);
 
-/* Is there a replica here that is still being filled, and has no vote yet? Then its shard. */
-bool node_is_filling(const struct node *n, uint32_t *shard);
+enum node_lag {
+    LAG_NONE,
+    LAG_FILLING,  /* it is still being filled, and has no vote yet */
+    LAG_SNAPSHOT, /* it is so far behind that it stores no write before it has its leader's snapshot */
+    LAG_APPLYING, /* it had to pause (applying.h), and with others that had it still lacks many entries */
+};
 
-/* Or one that votes, but is so far behind that it stores no write before it has its leader's snapshot? */
-bool node_awaits_snapshot(const struct node *n, uint32_t *shard);
+/* Is there a replica here that is of little use to its shard for now? Then why, and its shard. */
+enum node_lag node_lag(const struct node *n, uint32_t *shard);
 
 struct replica *node_replica(struct node *n, uint32_t shard); /* NULL: none here, or not started yet */
 struct peers *node_peers(struct node *n);

@@ -82,6 +82,15 @@ void replica_free(struct replica *r)
     mem_free(r);
 }
 
+/* Before anyone hears of the effect; batch: that of the journal which carries it, 0: none does. */
+static void replica_tap(const struct replica *r, const struct effect *e, uint64_t batch)
+{
+    const struct node_tap *tap = r->config.tap;
+    if (tap != NULL) {
+        tap->effect(tap->ctx, r->config.group.id, r->config.group.self, e, batch);
+    }
+}
+
 /* ---- applying ----------------------------------------------------------------------------------------- */
 
 static void replica_decode(const struct replica *r, uint64_t index, struct slice data, struct command *out)
@@ -119,24 +128,12 @@ static bool replica_may_take_long(const struct replica *r, const struct command 
     return !is_plain && r->image.state != NULL && r->is_started;
 }
 
-/* The turn has no more time for such entries (applying.h). True: this is one, and has to wait. */
-static bool replica_pause_before(struct replica *r, uint64_t index, const struct entry *e)
+/* False: it has to wait for a later turn. from_ms: as for applying_has_time(). */
+static bool replica_on_apply(struct replica *r, const struct effect *effect, uint64_t from_ms)
 {
-    struct command c;
-    if (e->type != ENTRY_COMMAND) {
-        return false;
-    }
-    replica_decode(r, index, e->data, &c);
-    if (!replica_may_take_long(r, &c)) {
-        return false;
-    }
-    group_pause_applying(r->group);
-    r->is_paused = true;
-    return true;
-}
-
-static void replica_on_apply(struct replica *r, uint64_t index, const struct entry *e)
-{
+    const struct entry *e = &effect->apply.entry;
+    uint64_t index = effect->apply.index;
+    struct applying *a = r->config.applying;
     struct state_result result = {0};
     struct command c = {.op = 0};
     bool command = e->type == ENTRY_COMMAND;
@@ -144,6 +141,12 @@ static void replica_on_apply(struct replica *r, uint64_t index, const struct ent
         replica_decode(r, index, e->data, &c);
     }
     bool is_timed = command && replica_may_take_long(r, &c);
+    if (is_timed && !applying_has_time(a, from_ms)) {
+        group_pause_applying(r->group);
+        return false;
+    }
+    replica_serve_watches(r); /* its events may push others out of the ring */
+    replica_tap(r, effect, 0);
     uint64_t begun_ms = is_timed ? r->config.clock_ms(r->config.ctx) : 0;
     replica_apply_to(&r->image, index, command ? &c : NULL, &result);
     if (c.op == COMMAND_HASH || c.op == COMMAND_VERDICT) {
@@ -155,9 +158,9 @@ static void replica_on_apply(struct replica *r, uint64_t index, const struct ent
         state_end_result(r->image.state);
     }
     if (is_timed) {
-        struct applying *a = r->config.applying;
         a->spent_ms += r->config.clock_ms(r->config.ctx) - begun_ms + a->extra_ms;
     }
+    return true;
 }
 
 dkv_err replica_catch_up(const struct replica *r, struct image *image, uint64_t least)
@@ -302,8 +305,8 @@ static void replica_on_install(struct replica *r, uint64_t index, uint64_t term)
     replica_fail_writes(&unknown, DKV_UNKNOWN);
 }
 
-/* Carry out one effect; returns the journal's batch that carries it, 0: none does. */
-static uint64_t replica_carry_out(struct replica *r, uint64_t now_ms, const struct effect *e)
+/* Carry out one effect; returns whether the state has changed. */
+static bool replica_carry_out(struct replica *r, uint64_t now_ms, const struct effect *e, uint64_t from_ms)
 {
     struct journal *j = r->config.journal;
     uint32_t id = r->config.group.id;
@@ -311,25 +314,29 @@ static uint64_t replica_carry_out(struct replica *r, uint64_t now_ms, const stru
     case EFFECT_VOTE:
         r->unsaved = journal_put_vote(j, id, e->vote.term, e->vote.vote);
         group_saved_in(r->group, r->unsaved);
-        return r->unsaved;
+        replica_tap(r, e, r->unsaved);
+        return false;
     case EFFECT_ENTRIES:
         r->unsaved = journal_put_entries(j, id, e->entries.first, e->entries.entries, e->entries.n);
         group_saved_in(r->group, r->unsaved);
-        return r->unsaved;
+        replica_tap(r, e, r->unsaved);
+        return false;
     case EFFECT_SEND:
+        replica_tap(r, e, 0);
         r->config.send(r->config.ctx, r, e->send.to, e->send.body, e->send.urgent);
-        return 0;
+        return false;
     case EFFECT_APPLY:
-        replica_on_apply(r, e->apply.index, &e->apply.entry);
-        return 0;
+        return replica_on_apply(r, e, from_ms);
     case EFFECT_INSTALL:
         replica_on_install(r, e->install.index, e->install.term);
-        return r->unsaved;
+        replica_tap(r, e, r->unsaved);
+        return true;
     case EFFECT_ROLE:
+        replica_tap(r, e, 0);
         replica_on_role(r, now_ms);
-        return 0;
+        return false;
     }
-    return 0;
+    return false;
 }
 
 void replica_stir(struct replica *r)
@@ -341,27 +348,12 @@ void replica_stir(struct replica *r)
 void replica_drain(struct replica *r, uint64_t now_ms)
 {
     const struct node_tap *tap = r->config.tap;
-    uint32_t id = r->config.group.id;
+    uint64_t from_ms = r->config.applying->spent_ms;
     bool applied = false;
     struct effect e;
     replica_stir(r);
     while (group_next(r->group, &e)) {
-        if (e.kind == EFFECT_APPLY) {
-            if (applying_is_spent(r->config.applying) &&
-                replica_pause_before(r, e.apply.index, &e.apply.entry)) {
-                continue;
-            }
-            replica_serve_watches(r); /* its events may push others out of the ring */
-        }
-        bool saved = e.kind == EFFECT_VOTE || e.kind == EFFECT_ENTRIES || e.kind == EFFECT_INSTALL;
-        if (tap != NULL && !saved) {
-            tap->effect(tap->ctx, id, r->config.group.self, &e, 0); /* before anyone is answered */
-        }
-        uint64_t batch = replica_carry_out(r, now_ms, &e);
-        if (tap != NULL && saved) {
-            tap->effect(tap->ctx, id, r->config.group.self, &e, batch);
-        }
-        applied = applied || e.kind == EFFECT_APPLY || e.kind == EFFECT_INSTALL;
+        applied |= replica_carry_out(r, now_ms, &e, from_ms);
     }
     if (applied) {
         r->changed = true;
@@ -370,27 +362,21 @@ void replica_drain(struct replica *r, uint64_t now_ms)
     }
     r->status = *group_settled(r->group);
     if (tap != NULL) {
-        tap->status(tap->ctx, id, r->config.group.self, r->group);
+        tap->status(tap->ctx, r->config.group.id, r->config.group.self, r->group);
     }
 }
 
 void replica_resume(struct replica *r, uint64_t now_ms)
 {
-    if (r->is_paused) {
-        r->is_paused = false;
+    if (r->status.paused) {
         group_resume_applying(r->group);
         replica_drain(r, now_ms);
     }
 }
 
-bool replica_is_paused(const struct replica *r)
-{
-    return r->is_paused;
-}
-
 bool replica_is_choked(const struct replica *r)
 {
-    if (r->is_paused && r->status.last - r->status.applied > APPLY_CHOKED_ENTRIES) {
+    if (r->status.paused && r->status.last - r->status.applied > APPLY_CHOKED_ENTRIES) {
         return true;
     }
     size_t most = r->config.backlog_bytes * (r->status.role == ROLE_LEADER ? 1 : 2);

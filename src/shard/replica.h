@@ -137,7 +137,8 @@ void replica_exchange(struct replica *r, struct image *image);
 /* The state here holds whatever was acknowledged so long ago or longer. False: nothing is known. */
 bool replica_bound(const struct replica *r, uint64_t *stale_ms);
 
-/* What was confirmed half an election timeout ago is not applied yet: another replica has it. */
+/* What was confirmed half an election timeout ago is not applied yet, and this one does not lead: another
+ * replica has it. */
 bool replica_is_behind(const struct replica *r);
 
 /* The journal is far behind, and has something of this replica to write: it is to have no more entries. One
@@ -146,8 +147,7 @@ bool replica_is_behind(const struct replica *r);
  * The same if applying has paused, and more than a few entries wait for it. */
 bool replica_is_choked(const struct replica *r);
 
-/* Committed entries wait for a turn that has time for them (applying.h); go on, if so. */
-bool replica_is_paused(const struct replica *r);
+/* A turn has time for committed entries that had to wait (applying.h), if there are any. */
 void replica_resume(struct replica *r, uint64_t now_ms);
 
 /* Events. */

@@ -32,7 +32,6 @@ struct replica {
     bool changed;    /* the state, since the last turn */
     bool doubt;      /* the state is in doubt: quarantine */
     bool is_started; /* replica_new() is over */
-    bool is_paused;  /* applying is */
     enum expiry expiry;
     uint32_t level;  /* feature level of the node's map */
     uint64_t memory; /* what the state took at the last turn, */

@@ -73,7 +73,8 @@ bool replica_bound(const struct replica *r, uint64_t *stale_ms)
 
 bool replica_is_behind(const struct replica *r)
 {
-    return age_lags_ms(&r->age, replica_clock(r)) >= r->config.group.election_ms / 2;
+    return r->status.role != ROLE_LEADER &&
+           age_lags_ms(&r->age, replica_clock(r)) >= r->config.group.election_ms / 2;
 }
 
 /* ---- serving ------------------------------------------------------------------------------------------ */

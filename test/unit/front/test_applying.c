@@ -98,6 +98,41 @@ START_TEST(shards_go_on_in_turn_and_plain_writes_of_others_do_not_wait)
 }
 END_TEST
 
+/* Shards 1 and 2 have more than a turn's time in each of theirs, until the end. */
+START_TEST(a_shard_that_needs_little_does_not_wait_for_a_round)
+{
+    enum { HEAVY = WRITES - 1 };
+    begin(1);
+    struct applying *a = &w->hosts[1].node->applying;
+    a->extra_ms = APPLY_TURN_MS;
+    for (unsigned i = 0; i < HEAVY; i++) {
+        submit(i, 1, swap(1 + i % 2));
+    }
+    await(4);
+    submit(HEAVY, 1, swap(3));
+    const struct group_status *s = replica_status(world_replica(w, 1, 3));
+    while (!writes[HEAVY].done) {
+        ck_assert(world_step(w, w->now_ms + 1000));
+        ck_assert(!s->paused);
+        ck_assert_uint_le(a->spent_ms, 2 * APPLY_TURN_MS);
+    }
+    ck_assert_uint_lt(done(0, HEAVY), HEAVY);
+    await(WRITES);
+}
+END_TEST
+
+START_TEST(the_second_time_is_for_those_that_need_little_and_ends_too)
+{
+    struct applying a = {.spent_ms = APPLY_TURN_MS - 1};
+    ck_assert(applying_has_time(&a, 0));
+    a.spent_ms = 2 * APPLY_TURN_MS - 1;
+    ck_assert(applying_has_time(&a, a.spent_ms - APPLY_LITTLE_MS + 1));
+    ck_assert(!applying_has_time(&a, a.spent_ms - APPLY_LITTLE_MS));
+    a.spent_ms++;
+    ck_assert(!applying_has_time(&a, a.spent_ms));
+}
+END_TEST
+
 /* All writes are acknowledged, and a follower of shard 1 is still at the first ones. Returns that. */
 static uint32_t leave_behind(void)
 {
@@ -165,6 +200,59 @@ START_TEST(the_log_of_a_slow_follower_falls_behind_with_its_state)
 }
 END_TEST
 
+/* Its shards share the time, so it needs as long as if one lacked them all. */
+START_TEST(a_node_that_comes_back_is_not_well_while_its_shards_together_lack_many)
+{
+    enum { ROUNDS = 3 * APPLY_BEHIND_ENTRIES / 2 / WRITES };
+    uint32_t shard = 0;
+    begin(3);
+    world_kill(w, 3, false);
+    pass_ms(w, 5 * WORLD_ELECTION_MS);
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        for (unsigned i = 0; i < WRITES; i++) {
+            submit(i, 1, swap(1 + i % 3));
+        }
+        await(WRITES);
+    }
+    w->apply_ms = APPLY_TURN_MS;
+    world_start(w, 3);
+    for (uint64_t end_ms = w->now_ms + 5000; node_lag(w->hosts[3].node, &shard) != LAG_APPLYING;) {
+        ck_assert(world_step(w, end_ms));
+    }
+    pass_ms(w, 10000);
+    check_health(3, "");
+}
+END_TEST
+
+static void answer_very_slowly(struct router_call *call, const struct reply *reply)
+{
+    w->hosts[1].clock_ms += WORLD_ELECTION_MS / 50;
+    asked_done(call, reply);
+}
+
+/* It is not for want of a leader that the read fails, and the next one would fare no better elsewhere. */
+START_TEST(a_leader_that_is_busy_says_so_and_keeps_its_reads)
+{
+    struct asked a;
+    begin(1);
+    w->hosts[1].node->applying.extra_ms = APPLY_TURN_MS;
+    for (unsigned i = 0; i < WRITES; i++) {
+        struct request q = swap(1);
+        q.timeout_ms = 10 * WORLD_ELECTION_MS;
+        submit(i, 1, q);
+        writes[i].call.cb = answer_very_slowly;
+    }
+    await(1);
+    struct request g = get(keys[1], READ_LINEARIZABLE);
+    ask(w, 1, &g, &a);
+    ck_assert_int_eq(a.reply.err, DKV_UNAVAILABLE);
+    ck_assert_str_eq(a.detail, "the shard is busy with entries that take long to apply");
+    ck_assert(replica_status(world_replica(w, 1, 1))->paused);
+    ck_assert(!replica_is_behind(world_replica(w, 1, 1)));
+    await(WRITES);
+}
+END_TEST
+
 START_TEST(a_node_starts_as_far_as_it_was)
 {
     begin(1);
@@ -219,10 +307,16 @@ Suite *applying_suite(void)
     tcase_add_checked_fixture(t, NULL, teardown);
     tcase_add_test(t, a_turn_applies_no_more_than_it_has_time_for);
     tcase_add_test(t, shards_go_on_in_turn_and_plain_writes_of_others_do_not_wait);
+    tcase_add_test(t, a_shard_that_needs_little_does_not_wait_for_a_round);
     tcase_add_loop_test(t, a_replica_that_has_paused_shows_no_old_state_to_who_wants_the_latest, 0, 2);
     tcase_add_test(t, the_log_of_a_slow_follower_falls_behind_with_its_state);
+    tcase_add_test(t, a_node_that_comes_back_is_not_well_while_its_shards_together_lack_many);
+    tcase_add_test(t, a_leader_that_is_busy_says_so_and_keeps_its_reads);
     tcase_add_test(t, a_node_starts_as_far_as_it_was);
     tcase_add_test(t, gets_whose_tokens_name_many_shards_take_turns);
+    suite_add_tcase(s, t);
+    t = tcase_create("rule");
+    tcase_add_test(t, the_second_time_is_for_those_that_need_little_and_ends_too);
     suite_add_tcase(s, t);
     return s;
 }

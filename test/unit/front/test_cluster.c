@@ -330,11 +330,11 @@ START_TEST(a_replica_that_is_being_filled_is_not_read_until_it_votes)
     }
     for (uint64_t end = w->now_ms + 5000;
          !replica_votes(node_replica(n, META_GROUP)) || !replica_votes(node_replica(n, 1));) {
-        ck_assert(node_is_filling(n, &shard));
+        ck_assert_int_eq(node_lag(n, &shard), LAG_FILLING);
         ck_assert((node_reader(n, 1) != NULL) == replica_votes(node_replica(n, 1)));
         ck_assert(world_step(w, end));
     }
-    ck_assert(!node_is_filling(n, &shard));
+    ck_assert_int_eq(node_lag(n, &shard), LAG_NONE);
     ck_assert_ptr_nonnull(node_reader(n, 1));
     wait_for_members(w);
     pass_ms(w, WORLD_ELECTION_MS);
