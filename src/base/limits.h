@@ -86,6 +86,7 @@
 #define WEB_HELD_BYTES_MAX   (64u << 20) /* bodies and answers of all connections; then only short ones */
 #define WEB_TURN_BYTES       (1u << 20)  /* of bodies in one turn of the loop; the next ones wait, */
 #define WEB_TINY_BYTES       1024u       /* but for those of no more than this */
+#define WEB_TURN_MS          25u         /* those wait when the port has been at work for so long */
 #define WEB_IDLE_MS          60000u      /* a connection that has had an answer may be silent for */
 
 /* settings file */

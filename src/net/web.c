@@ -53,9 +53,24 @@ static bool web_has_more(struct net_web *w)
     return MHD_get_timeout(w->daemon, &wait_ms) == MHD_YES && wait_ms == 0;
 }
 
+static bool web_has_waiting(const struct net_web *w)
+{
+    return !list_empty(&w->whole) || !list_empty(&w->tiny);
+}
+
+static void web_begin_work(struct net_web *w)
+{
+    w->until_ns = uv_hrtime() + WEB_TURN_MS * UINT64_C(1000000);
+}
+
+bool web_is_late(const struct net_web *w)
+{
+    return uv_hrtime() >= w->until_ns;
+}
+
 static void web_run(struct net_web *w)
 {
-    for (int i = 0; w->due && i < WEB_ROUNDS_MAX; i++) {
+    for (int i = 0; w->due && i < WEB_ROUNDS_MAX && (i == 0 || !web_is_late(w)); i++) {
         w->due = false;
         w->empty++;
         (void)MHD_run(w->daemon); /* fails when the daemon has ended, or for want of memory in the kernel */
@@ -84,6 +99,7 @@ static void web_on_readable(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     w->due = true;
+    web_begin_work(w);
     web_run(w);
 }
 
@@ -132,14 +148,17 @@ void net_web_turn(struct net_web *w)
         w->due = true;
         web_end_stuck(w);
     }
-    web_hand_over(w);
-    web_run(w);
+    if (w->due || web_has_waiting(w)) {
+        web_begin_work(w);
+        web_hand_over(w);
+        web_run(w);
+    }
     w->handed = 0;
 }
 
 uint64_t net_web_deadline(const struct net_web *w)
 {
-    return w->due || !list_empty(&w->whole) ? 0 : deadline_earlier(w->again_ms, w->sweep_ms);
+    return w->due || web_has_waiting(w) ? 0 : deadline_earlier(w->again_ms, w->sweep_ms);
 }
 
 bool net_web_is_idle(const struct net_web *w)
@@ -225,6 +244,7 @@ dkv_err net_web_open(struct net *n, const struct address *at, const struct web_e
                           .hurry = 1};
     list_init(&w->conns);
     list_init(&w->whole);
+    list_init(&w->tiny);
     dkv_err err = net_listen_sockets(n, at, web_on_socket, w, &w->listener);
     if (err != DKV_OK) {
         mem_free(w);

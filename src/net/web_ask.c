@@ -143,8 +143,8 @@ static enum MHD_Result ask_take(struct ask *ask, const char *data, size_t *len)
     return buf_ok(&ask->body) ? MHD_YES : MHD_NO;
 }
 
-/* The others take nothing of a turn's room, or they could keep those waiting for ever. */
-static bool ask_may_wait(const struct ask *ask)
+/* The others take nothing of a turn's room, or they could keep these waiting for ever. */
+static bool ask_is_long(const struct ask *ask)
 {
     return ask->body.len > WEB_TINY_BYTES;
 }
@@ -152,27 +152,32 @@ static bool ask_may_wait(const struct ask *ask)
 static void ask_hand_over(struct ask *ask)
 {
     ask->request.body = buf_slice(&ask->body);
-    ask->web->handed += ask_may_wait(ask) ? ask->body.len : 0;
+    ask->web->handed += ask_is_long(ask) ? ask->body.len : 0;
     ask->web->events->on_request(ask->web->ctx, &ask->request);
 }
 
 void web_hand_over(struct net_web *w)
 {
+    for (bool is_late = false; !list_empty(&w->tiny) && !is_late; is_late = web_is_late(w)) {
+        ask_hand_over(CONTAINER(list_pop(&w->tiny), struct ask, link));
+    }
     while (!list_empty(&w->whole) && w->handed < WEB_TURN_BYTES) {
         ask_hand_over(CONTAINER(list_pop(&w->whole), struct ask, link));
     }
 }
 
-/* The owner needs time for each byte of a body, and many that came slowly may end together. */
+/* The owner needs time for each byte of a body, and many that came slowly may end together. It may need some
+ * for an answer, too, and the library serves all its connections at once. */
 static enum MHD_Result ask_end_body(struct ask *ask)
 {
     struct net_web *w = ask->web;
-    bool is_busy = w->handed >= WEB_TURN_BYTES || !list_empty(&w->whole);
+    struct link *queue = ask_is_long(ask) ? &w->whole : &w->tiny;
+    bool is_busy = !list_empty(queue) || (ask_is_long(ask) ? w->handed >= WEB_TURN_BYTES : web_is_late(w));
     conn_move(ask->conn, PHASE_OWNER, 0);
     ask->owned = true;
     w->owned++;
-    if (is_busy && ask_may_wait(ask) && w->close_cb == NULL) {
-        list_push(&w->whole, &ask->link);
+    if (is_busy && w->close_cb == NULL) {
+        list_push(queue, &ask->link);
     } else {
         ask_hand_over(ask);
     }
@@ -256,7 +261,7 @@ static void ask_wake(struct ask *ask)
 void web_send_away(struct net_web *w)
 {
     struct link *item;
-    while ((item = list_pop(&w->whole)) != NULL) {
+    while ((item = list_pop(list_empty(&w->whole) ? &w->tiny : &w->whole)) != NULL) {
         struct ask *ask = CONTAINER(item, struct ask, link);
         conn_tell(ask->conn, "503 Service Unavailable", "the node is shutting down");
         ask->broken = true;

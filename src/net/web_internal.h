@@ -29,8 +29,10 @@ struct net_web {
     uint32_t conns_max;
     uint32_t owned;    /* requests that are not void */
     size_t held;       /* bytes of bodies and answers in memory */
-    size_t handed;     /* bytes of bodies that might have waited, in this turn */
-    struct link whole; /* requests that wait for another one, the oldest first */
+    size_t handed;     /* bytes of long bodies, in this turn */
+    struct link whole; /* requests with such that wait for another one, the oldest first */
+    uint64_t until_ns; /* the port's time to work ends, by uv_hrtime() */
+    struct link tiny;  /* the other requests, which wait for more of that */
     bool due;          /* the library has something to do */
     uint32_t empty;    /* its rounds since it called here */
     uint64_t again_ms; /* it has more to do, and does not get on */
@@ -58,7 +60,7 @@ struct conn {
 struct ask {
     struct web_request request;
     struct net_web *web;
-    struct link link;             /* in web->whole */
+    struct link link;             /* in web->whole or web->tiny */
     struct conn *conn;            /* NULL: gone */
     struct MHD_Connection *inner; /* the same of the library */
     const char *target_at;        /* where the library had it */
@@ -117,6 +119,9 @@ void web_hand_over(struct net_web *w);
 void web_send_away(struct net_web *w);
 
 /* ---- web.c -------------------------------------------------------------------------------------------- */
+
+/* The port has worked for so long that the loop is to look at the rest of the world. */
+bool web_is_late(const struct net_web *w);
 
 /* The port closes, and no request is with the owner any more. */
 void web_finish(struct net_web *w);

@@ -1,4 +1,4 @@
-/* test_web_turns.c - long bodies of many connections that end in the same moment. */
+/* test_web_turns.c - requests of many connections that end in the same moment. */
 #include "fixture.h"
 
 #include "lib/asserts.h"
@@ -22,6 +22,7 @@ static struct {
     struct net_timer *timer;
     struct client clients[CLIENTS];
     bool close_early; /* while some wait */
+    bool is_slow;     /* all bodies are short, and each answer takes all the time there is */
     bool released;    /* the last bytes are sent */
     bool closing;
     unsigned closed; /* connections */
@@ -43,7 +44,8 @@ static void owner_on_request(void *ctx, struct web_request *r)
     (void)ctx;
     ck_assert_uint_eq(t.web->handed % LONG_BYTES, 0); /* the short one takes no room */
     t.before_short = r->body.len == LONG_BYTES ? t.before_short : t.long_ones;
-    t.long_ones += r->body.len == LONG_BYTES;
+    t.long_ones += r->body.len == LONG_BYTES || t.is_slow;
+    t.web->until_ns = t.is_slow ? 0 : t.web->until_ns;
     r->ops->answer(r, &(struct web_answer){.status = 200, .fields = &fields, .last = true});
 }
 
@@ -123,13 +125,13 @@ static void on_turn(void *ctx)
     unsigned in_turn = t.long_ones - t.long_ones_at_turn;
     t.most_in_a_turn = in_turn > t.most_in_a_turn ? in_turn : t.most_in_a_turn;
     t.long_ones_at_turn = t.long_ones;
-    if (!t.released && t.web->held == LONG_ONES * (LONG_BYTES - 1) + WEB_TINY_BYTES - 1) {
+    if (!t.released && t.web->held == LONG_ONES * (t.clients[0].body_bytes - 1) + WEB_TINY_BYTES - 1) {
         t.released = true;
         for (unsigned i = 0; i < CLIENTS; i++) {
             client_send(&t.clients[i], false, 1);
         }
     }
-    bool waits = !list_empty(&t.web->whole);
+    bool waits = !list_empty(t.is_slow ? &t.web->tiny : &t.web->whole);
     ck_assert(!waits || net_web_deadline(t.web) == 0);
     t.closing = t.close_early ? waits : t.closed == CLIENTS;
     net_timer_set(t.timer, t.closing ? UINT64_MAX : net_web_deadline(t.web));
@@ -149,7 +151,7 @@ static void run(void)
     ck_assert_int_eq(net_web_open(t.net, &at, &owner_events, NULL, &t.web), DKV_OK);
     t.timer = net_timer_new(t.net, nothing, NULL);
     for (unsigned i = 0; i < CLIENTS; i++) {
-        t.clients[i].body_bytes = i < LONG_ONES ? LONG_BYTES : WEB_TINY_BYTES;
+        t.clients[i].body_bytes = i < LONG_ONES && !t.is_slow ? LONG_BYTES : WEB_TINY_BYTES;
         ck_assert_int_eq(net_dial(t.net, &at, 1000, client_on_dialed, &t.clients[i]), DKV_OK);
     }
     net_on_turn(t.net, on_turn, NULL);
@@ -184,6 +186,18 @@ START_TEST(those_that_wait_are_refused_when_the_port_closes)
 }
 END_TEST
 
+START_TEST(short_requests_take_turns_when_their_answers_take_long)
+{
+    t.is_slow = true;
+    t.close_early = _i == 1;
+    run();
+    ck_assert_uint_le(t.most_in_a_turn, 2); /* one when the port is read, one at the end of the turn */
+    ck_assert(t.close_early == (t.long_ones < CLIENTS));
+    ck_assert_uint_eq(heard(t.close_early ? "HTTP/1.1 503" : "HTTP/1.1 200"),
+                      t.close_early ? CLIENTS - t.long_ones : CLIENTS);
+}
+END_TEST
+
 Suite *web_turns_suite(void)
 {
     Suite *s = suite_create("web_turns");
@@ -192,6 +206,7 @@ Suite *web_turns_suite(void)
     tcase_set_timeout(c, 30);
     tcase_add_test(c, long_bodies_take_turns_and_a_short_one_passes_them);
     tcase_add_test(c, those_that_wait_are_refused_when_the_port_closes);
+    tcase_add_loop_test(c, short_requests_take_turns_when_their_answers_take_long, 0, 2);
     suite_add_tcase(s, c);
     return s;
 }
