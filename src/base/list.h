@@ -52,17 +52,23 @@ static inline struct link *list_pop(struct link *head)
     return item;
 }
 
+/* Move all of from to the end of the list to. */
+static inline void list_append(struct link *to, struct link *from)
+{
+    if (!list_empty(from)) {
+        from->next->prev = to->prev;
+        to->prev->next = from->next;
+        from->prev->next = to;
+        to->prev = from->prev;
+        list_init(from);
+    }
+}
+
 /* Move all of from into the empty list to, so that a caller may call out while walking it. */
 static inline void list_detach(struct link *from, struct link *to)
 {
     list_init(to);
-    if (!list_empty(from)) {
-        to->next = from->next;
-        to->prev = from->prev;
-        to->next->prev = to;
-        to->prev->next = to;
-        list_init(from);
-    }
+    list_append(to, from);
 }
 
 #endif

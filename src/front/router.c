@@ -43,6 +43,7 @@ struct router *router_new(const struct router_config *config)
     list_init(&r->waiting);
     list_init(&r->pages);
     list_init(&r->looks);
+    list_init(&r->surveys);
     list_init(&r->finds.waiting);
     watches_init(&r->watches);
     once_init(&r->once, config->identity);

@@ -34,8 +34,10 @@ struct router {
     struct router_config config;
     struct link fresh;
     struct link waiting;
-    struct link pages; /* calls that take long to answer, and could be now: reads, */
-    struct link looks; /* and what is asked of the node itself */
+    struct link pages;   /* calls that take long to answer, and could be now: reads, */
+    struct link looks;   /* and what is asked of the node itself */
+    struct link surveys; /* those of a status, while too many are under way (status.c) */
+    uint32_t surveyed;   /* rows of these */
     uint32_t pending;
     uint32_t parts;          /* of other calls, among them (gather.h) */
     uint64_t pending_bytes;  /* that the writes among them will take */

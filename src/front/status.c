@@ -6,6 +6,9 @@
 #include "proto/pack.h"
 #include "shard/drift.h"
 
+/* Of all surveys that wait for other nodes. Those that wait for a frozen one end together, in one turn. */
+#define SURVEYED_ROWS_MAX 4096u
+
 /* A member of a shard's group. */
 struct row_member {
     uint64_t replica;
@@ -437,10 +440,13 @@ static bool survey_lacks_leader(const struct survey *s)
 static void survey_part_done(struct survey *s)
 {
     struct router_call *call = s->call;
+    struct router *r = call->router;
     if (--s->left > 0) {
         return;
     }
-    if (call->wants_leaders && router_now(call->router) < call->patience_ms && survey_lacks_leader(s)) {
+    r->surveyed -= node_map(router_node(r))->shard_count;
+    list_append(&r->looks, &r->surveys);
+    if (call->wants_leaders && router_now(r) < call->patience_ms && survey_lacks_leader(s)) {
         router_wait(call);
     } else {
         survey_answer(s);
@@ -491,7 +497,12 @@ static void survey_ask_others(struct survey *s, struct node *n)
 
 void status_gather(struct router_call *call)
 {
-    struct node *n = router_node(call->router);
+    struct router *r = call->router;
+    struct node *n = router_node(r);
+    if (r->surveyed >= SURVEYED_ROWS_MAX && !call->request.forwarded) {
+        list_push(&r->surveys, &call->link);
+        return;
+    }
     struct survey *s = mem_zalloc(1, sizeof *s);
     struct row *rows = mem_zalloc(node_map(n)->shard_count, sizeof *rows);
     if (s == NULL || rows == NULL) {
@@ -500,6 +511,7 @@ void status_gather(struct router_call *call)
         router_fail(call, DKV_NO_MEMORY, NULL);
         return;
     }
+    r->surveyed += node_map(n)->shard_count;
     s->call = call;
     s->rows = rows;
     s->left = 1; /* this node's own part */

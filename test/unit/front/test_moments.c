@@ -1,5 +1,6 @@
 /* test_moments.c - requests that begin at every millisecond of a change of leader, at every node; and writes
  * at a replica that must not, or cannot, see them through. */
+#include "front/router_internal.h"
 #include "proto/shard_view.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
@@ -185,6 +186,27 @@ START_TEST(status_tells_who_votes_when_the_leader_is_late)
     uint32_t leader = settled_leader(w);
     w->hosts[leader].pause_until = w->now_ms + FREEZE_MS;
     ask_who_votes(w, node_as((enum part)_i, leader));
+    world_free(w);
+}
+END_TEST
+
+/* Those that wait for it end together, and their answers take long to make. */
+START_TEST(only_so_many_surveys_wait_for_a_frozen_node_and_the_others_follow)
+{
+    enum { SHARDS = 63, ASKERS = 100 };
+    static struct asked asked[ASKERS];
+    struct world *w = running(3, SHARDS);
+    w->hosts[3].pause_until = w->now_ms + 20;
+    for (unsigned i = 0; i < ASKERS; i++) {
+        ask_begin(w, 1, (struct request){.op = OP_STATUS}, &asked[i]);
+    }
+    pass_ms(w, 10);
+    ck_assert_uint_eq(w->hosts[1].router->surveyed, 4096);
+    pass_ms(w, 1000);
+    for (unsigned i = 0; i < ASKERS; i++) {
+        ck_assert(asked[i].done && asked[i].reply.err == DKV_OK);
+    }
+    ck_assert_uint_eq(w->hosts[1].router->surveyed, 0);
     world_free(w);
 }
 END_TEST
@@ -480,6 +502,7 @@ Suite *moments_suite(void)
     tcase_add_loop_test(t, everything_is_served_at_any_moment_of_a_failover, 0, OLD_LEADER);
     tcase_add_loop_test(t, status_tells_who_votes_at_any_moment_of_a_hand_over, 0, PARTS);
     tcase_add_loop_test(t, status_tells_who_votes_when_the_leader_is_late, 0, OLD_LEADER);
+    tcase_add_test(t, only_so_many_surveys_wait_for_a_frozen_node_and_the_others_follow);
     tcase_add_loop_test(t, a_transfer_has_the_last_word_at_any_moment_of_a_hand_over, 0, PARTS);
     tcase_add_loop_test(t, a_new_leader_says_in_time_that_a_node_is_silent, 0, 2);
     tcase_add_test(t, a_new_leader_of_the_map_cuts_no_request_short);
