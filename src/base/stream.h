@@ -13,6 +13,8 @@ struct stream;
 struct stream_events {
     /* Bytes have come; valid during the call only. */
     void (*on_data)(struct stream *s, struct slice bytes);
+    /* How many of them the owner would like next, at most; not 0. A backend need not heed it. May be NULL. */
+    size_t (*appetite)(struct stream *s);
     /* What was written has left (unsent is 0 again). May be NULL. */
     void (*on_drain)(struct stream *s);
     /* The other end sends nothing more, but may still read. True: the owner closes the stream when all is

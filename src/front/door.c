@@ -27,6 +27,9 @@
 /* The work of a turn: bytes of requests that are begun, and of answers that are there at once. */
 #define TURN_BYTES_MAX (1u << 20)
 #define TURN_BYTES     32u /* and for each request, however short */
+#define TURN_BYTES_END (4 * TURN_BYTES_MAX)
+#define TURN_LONG_BYTES                                                                                      \
+    (64u << 10) /* such a request is begun all the same: the router has a bound for those */
 
 struct door *door_new(struct router *router)
 {
@@ -46,6 +49,7 @@ struct door *door_new(struct router *router)
     list_init(&d->conns);
     list_init(&d->silent);
     list_init(&d->dirty);
+    list_init(&d->passed_over);
     list_init(&d->takers);
     d->sweep_ms = UINT64_MAX;
     return d;
@@ -113,7 +117,7 @@ void door_bad_input(struct conn *c, dkv_err err)
 }
 
 /* Who comes first may have all of the turn. When that is gone, each still has an equal part of as much again,
- * so whoever asks for little never waits for those who ask for much. */
+ * so whoever asks for little does not wait behind the pipelines of others. */
 static void conn_count_work(struct conn *c, size_t bytes)
 {
     struct door *d = c->door;
@@ -123,6 +127,18 @@ static void conn_count_work(struct conn *c, size_t bytes)
         c->has_had_turn = true;
         door_touch(c); /* it goes on in the next one */
     }
+}
+
+/* One request of each of thousands may be too much: the turn ends, and who had none is first in the next. */
+static bool conn_is_passed_over(struct conn *c, size_t len)
+{
+    if (c->door->turn_bytes < TURN_BYTES_END || len >= TURN_LONG_BYTES) {
+        return false;
+    }
+    c->has_had_turn = true;
+    list_remove(&c->dirty);
+    list_push(&c->door->passed_over, &c->dirty);
+    return true;
 }
 
 /* Begin every whole request at the front of in, while there is room, and others need not wait for long.
@@ -140,6 +156,9 @@ static size_t conn_parse(struct conn *c, struct slice in)
         }
         if (err != DKV_OK) {
             door_bad_input(c, err);
+            break;
+        }
+        if (conn_is_passed_over(c, len)) {
             break;
         }
         size_t answers = c->out.len + c->waiting_bytes;
@@ -205,6 +224,14 @@ static void conn_on_data(struct stream *s, struct slice bytes)
     door_touch(c); /* the turn decides whether reading goes on */
 }
 
+/* What cannot be begun waits better in the kernel: here it would count towards eviction. A long request comes
+ * in ever larger pieces. */
+static size_t conn_appetite(struct stream *s)
+{
+    const struct conn *c = s->owner;
+    return c->door->turn_bytes < TURN_BYTES_MAX ? SIZE_MAX : SHORT_BYTES / 2 + c->in.len;
+}
+
 static void conn_on_drain(struct stream *s)
 {
     door_touch(s->owner);
@@ -232,6 +259,7 @@ static void conn_on_close(struct stream *s, dkv_err err)
 
 static const struct stream_events conn_events = {
     .on_data = conn_on_data,
+    .appetite = conn_appetite,
     .on_drain = conn_on_drain,
     .on_end = conn_on_end,
     .on_close = conn_on_close,
@@ -377,7 +405,8 @@ void door_turn(struct door *d)
     struct link now;
     struct link *item;
     d->turn_bytes = 0;
-    list_detach(&d->dirty, &now);
+    list_detach(&d->passed_over, &now);
+    list_append(&now, &d->dirty);
     while ((item = list_pop(&now)) != NULL) {
         conn_flush(CONTAINER(item, struct conn, dirty));
     }
@@ -388,14 +417,19 @@ void door_turn(struct door *d)
     }
 }
 
+static bool door_has_work(const struct door *d)
+{
+    return !list_empty(&d->dirty) || !list_empty(&d->passed_over);
+}
+
 uint64_t door_deadline(const struct door *d)
 {
-    return list_empty(&d->dirty) ? d->sweep_ms : 0;
+    return door_has_work(d) ? 0 : d->sweep_ms;
 }
 
 bool door_is_idle(const struct door *d)
 {
-    if (d->inflight > 0 || !list_empty(&d->dirty)) {
+    if (d->inflight > 0 || door_has_work(d)) {
         return false;
     }
     for (struct link *item = d->conns.next; item != &d->conns; item = item->next) {

@@ -92,8 +92,9 @@ struct door {
     struct spares spares; /* memory for asks */
     struct resp_hall resp;
     struct link conns;
-    struct link silent; /* connections that have not spoken, the oldest first */
-    struct link dirty;  /* connections with output to send */
+    struct link silent;      /* connections that have not spoken, the oldest first */
+    struct link dirty;       /* connections with output to send */
+    struct link passed_over; /* the same of those that the last turn had no time for */
     struct link takers; /* connections that take memory, the one that has let go of none for longest first */
     uint64_t taken_bytes; /* by them */
     uint64_t evictions;

@@ -263,7 +263,9 @@ static void tcp_on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
     (void)suggested;
     struct tcp *t = handle->data;
-    *out = (uv_buf_t){.base = t->net->read_bytes, .len = sizeof t->net->read_bytes};
+    const struct stream_events *events = t->state == TCP_STATE_OPEN ? t->stream.events : NULL;
+    size_t len = events == NULL || events->appetite == NULL ? SIZE_MAX : events->appetite(&t->stream);
+    *out = (uv_buf_t){.base = t->net->read_bytes, .len = len < NET_READ_BYTES ? len : NET_READ_BYTES};
 }
 
 static void tcp_on_end(struct tcp *t)

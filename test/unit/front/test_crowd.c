@@ -79,6 +79,38 @@ START_TEST(pipelines_share_a_turn_and_who_asks_for_little_passes_them)
 }
 END_TEST
 
+START_TEST(a_turn_ends_though_each_asks_once_and_who_had_none_is_first_in_the_next)
+{
+    struct buf echoes = {0};
+    for (unsigned k = 0; k < 3; k++) {
+        buf_printf(&echoes, "*2\r\n$4\r\nECHO\r\n$60000\r\n%*s\r\n", 60000, "");
+    }
+    for (unsigned i = 0; i < CROWD; i++) {
+        arrive(i, buf_text(&echoes), 0);
+    }
+    buf_fini(&echoes);
+    ck_assert_uint_eq(conn(CROWD - 1)->out.len, 0);
+    door_turn(hall.door);
+    door_turn(hall.door);
+    ck_assert_uint_lt(conn(CROWD - 1)->in.len, 3 * 60000);
+    hall_settle(&hall);
+    for (unsigned i = 0; i < CROWD; i++) {
+        ck_assert_uint_eq(crowd[i].heard.len, 3 * (60000 + strlen("$60000\r\n\r\n")));
+    }
+}
+END_TEST
+
+START_TEST(when_the_turn_is_gone_no_more_is_read_than_counts_for_nothing)
+{
+    struct stream *s = crowd[1].at_door;
+    ck_assert_uint_gt(s->events->appetite(s), REQUEST_BYTES_MAX);
+    arrive(0, "", 50000);
+    ck_assert_uint_lt(s->events->appetite(s), SHORT_BYTES);
+    hall_settle(&hall);
+    ck_assert_uint_gt(s->events->appetite(s), REQUEST_BYTES_MAX);
+}
+END_TEST
+
 START_TEST(answers_that_wait_behind_slow_writes_have_a_bound_together)
 {
     hall.world->hosts[1].write_ms = 300;
@@ -102,6 +134,8 @@ Suite *crowd_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, pipelines_share_a_turn_and_who_asks_for_little_passes_them);
+    tcase_add_test(t, a_turn_ends_though_each_asks_once_and_who_had_none_is_first_in_the_next);
+    tcase_add_test(t, when_the_turn_is_gone_no_more_is_read_than_counts_for_nothing);
     tcase_add_test(t, answers_that_wait_behind_slow_writes_have_a_bound_together);
     suite_add_tcase(s, t);
     return s;
