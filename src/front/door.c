@@ -27,7 +27,7 @@
 /* The work of a turn: bytes of requests that are begun, and of answers that are there at once. */
 #define TURN_BYTES_MAX (1u << 20)
 #define TURN_BYTES     32u /* and for each request, however short */
-#define TURN_BYTES_END (4 * TURN_BYTES_MAX)
+#define TURN_BYTES_END (4u << 20)
 #define TURN_LONG_BYTES                                                                                      \
     (64u << 10) /* such a request is begun all the same: the router has a bound for those */
 

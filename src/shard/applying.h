@@ -39,7 +39,7 @@ static inline bool applying_is_spent(const struct applying *a)
 static inline bool applying_has_time(const struct applying *a, uint64_t from_ms)
 {
     return !applying_is_spent(a) ||
-           (a->spent_ms - from_ms < APPLY_LITTLE_MS && a->spent_ms < 2 * APPLY_TURN_MS);
+           (a->spent_ms - from_ms < APPLY_LITTLE_MS && a->spent_ms < UINT64_C(2) * APPLY_TURN_MS);
 }
 
 /* A turn begins. */
