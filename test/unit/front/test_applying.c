@@ -98,6 +98,12 @@ START_TEST(shards_go_on_in_turn_and_plain_writes_of_others_do_not_wait)
 }
 END_TEST
 
+static void answer_in_the_second_time(struct router_call *call, const struct reply *reply)
+{
+    ck_assert(applying_is_spent(&w->hosts[1].node->applying));
+    asked_done(call, reply);
+}
+
 /* Shards 1 and 2 have more than a turn's time in each of theirs, until the end. */
 START_TEST(a_shard_that_needs_little_does_not_wait_for_a_round)
 {
@@ -110,6 +116,7 @@ START_TEST(a_shard_that_needs_little_does_not_wait_for_a_round)
     }
     await(4);
     submit(HEAVY, 1, swap(3));
+    writes[HEAVY].call.cb = answer_in_the_second_time;
     const struct group_status *s = replica_status(world_replica(w, 1, 3));
     while (!writes[HEAVY].done) {
         ck_assert(world_step(w, w->now_ms + 1000));
