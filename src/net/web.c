@@ -8,6 +8,7 @@
  * slow: web_sweep() ends the connection. web_ask.c tells of requests, web_conn.c of connections. */
 #include "net/web_internal.h"
 
+#include "base/clock.h"
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -60,12 +61,12 @@ static bool web_has_waiting(const struct net_web *w)
 
 static void web_begin_work(struct net_web *w)
 {
-    w->until_ns = uv_hrtime() + WEB_TURN_MS * UINT64_C(1000000);
+    w->until_us = clock_us() + WEB_TURN_MS * UINT64_C(1000);
 }
 
 bool web_is_late(const struct net_web *w)
 {
-    return uv_hrtime() >= w->until_ns;
+    return clock_us() >= w->until_us;
 }
 
 static void web_run(struct net_web *w)

@@ -31,7 +31,7 @@ struct net_web {
     size_t held;       /* bytes of bodies and answers in memory */
     size_t handed;     /* bytes of long bodies, in this turn */
     struct link whole; /* requests with such that wait for another one, the oldest first */
-    uint64_t until_ns; /* the port's time to work ends, by uv_hrtime() */
+    uint64_t until_us; /* the port's time to work ends, by clock_us() */
     struct link tiny;  /* the other requests, which wait for more of that */
     bool due;          /* the library has something to do */
     uint32_t empty;    /* its rounds since it called here */

@@ -45,7 +45,7 @@ static void owner_on_request(void *ctx, struct web_request *r)
     ck_assert_uint_eq(t.web->handed % LONG_BYTES, 0); /* the short one takes no room */
     t.before_short = r->body.len == LONG_BYTES ? t.before_short : t.long_ones;
     t.long_ones += r->body.len == LONG_BYTES || t.is_slow;
-    t.web->until_ns = t.is_slow ? 0 : t.web->until_ns;
+    t.web->until_us = t.is_slow ? 0 : t.web->until_us;
     r->ops->answer(r, &(struct web_answer){.status = 200, .fields = &fields, .last = true});
 }
 
