@@ -66,7 +66,7 @@
 #define CONNS_MAX             10000u     /* --max-conns */
 #define CONN_INFLIGHT_MAX     1024u      /* requests; then reading stops */
 #define CONN_INFLIGHT_FEW     8u         /* the same for one that is answered in order, */
-#define CONNS_INFLIGHT_MANY   49152u     /* while all together have so many: 3/4 of NODE_PENDING_MAX */
+#define CONNS_INFLIGHT_MANY   49152u     /* while all together have so many */
 #define CONN_INFLIGHT_BYTES   (8u << 20) /* of requests in flight; then reading stops */
 #define CONN_OUTPUT_BYTES_MAX (8u << 20) /* unread replies; then reading stops */
 #define CONN_FIRST_BYTE_MS    10000u /* one that never spoke keeps its place for; an HTTP head comes within */
@@ -166,6 +166,7 @@
 _Static_assert(ANSWER_KEPT_MS > WRITE_LIFE_MS + LOG_TIME_AHEAD_MS,
                "a copy of a write could outlive its answer");
 _Static_assert(LOG_TIME_AHEAD_MS < WRITE_LIFE_MS, "an idle shard could refuse a write for ever");
+_Static_assert(CONNS_INFLIGHT_MANY < NODE_PENDING_MAX, "Redis clients would be refused, not slowed down");
 _Static_assert(NODE_WINDOW <= CLIENT_ANSWERS_MAX, "a shard could not remember what a node numbers");
 _Static_assert(NODE_IDENTITIES *NODE_WINDOW >= NODE_PENDING_MAX,
                "writes that wait could lack a number, though none is slow");

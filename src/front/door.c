@@ -27,9 +27,10 @@
 /* The work of a turn: bytes of requests that are begun, and of answers that are there at once. */
 #define TURN_BYTES_MAX (1u << 20)
 #define TURN_BYTES     32u /* and for each request, however short */
-#define TURN_BYTES_END (4u << 20)
-#define TURN_LONG_BYTES                                                                                      \
-    (64u << 10) /* such a request is begun all the same: the router has a bound for those */
+
+/* After so much work only long requests are begun: the router has a bound for those. */
+#define TURN_BYTES_END  (4u << 20)
+#define TURN_LONG_BYTES (64u << 10)
 
 struct door *door_new(struct router *router)
 {
@@ -130,15 +131,11 @@ static void conn_count_work(struct conn *c, size_t bytes)
 }
 
 /* One request of each of thousands may be too much: the turn ends, and who had none is first in the next. */
-static bool conn_is_passed_over(struct conn *c, size_t len)
+static void conn_pass_over(struct conn *c)
 {
-    if (c->door->turn_bytes < TURN_BYTES_END || len >= TURN_LONG_BYTES) {
-        return false;
-    }
     c->has_had_turn = true;
     list_remove(&c->dirty);
     list_push(&c->door->passed_over, &c->dirty);
-    return true;
 }
 
 /* Begin every whole request at the front of in, while there is room, and others need not wait for long.
@@ -158,7 +155,8 @@ static size_t conn_parse(struct conn *c, struct slice in)
             door_bad_input(c, err);
             break;
         }
-        if (conn_is_passed_over(c, len)) {
+        if (c->door->turn_bytes >= TURN_BYTES_END && len < TURN_LONG_BYTES) {
+            conn_pass_over(c);
             break;
         }
         size_t answers = c->out.len + c->waiting_bytes;

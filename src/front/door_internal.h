@@ -135,7 +135,7 @@ struct conn {
     uint32_t later;        /* asks that are to be sent again */
     size_t expected_bytes; /* that those sent again will take */
     size_t taken_bytes;    /* its part of the door's */
-    size_t turn_bytes;     /* likewise */
+    size_t turn_bytes;     /* its part of the work of this turn */
     uint64_t since_ms;     /* of its beginning */
     uint64_t begun_ms;     /* when the request that begins in in began, or had its last reason to wait */
     bool paused;

@@ -37,7 +37,7 @@ struct router {
     struct link pages;   /* calls that take long to answer, and could be now: reads, */
     struct link looks;   /* and what is asked of the node itself */
     struct link surveys; /* those of a status, while too many are under way (status.c) */
-    uint32_t surveyed;   /* rows of these */
+    uint32_t surveyed;   /* rows of the ones under way */
     uint32_t pending;
     uint32_t parts;          /* of other calls, among them (gather.h) */
     uint64_t pending_bytes;  /* that the writes among them will take */

@@ -500,15 +500,20 @@ enum node_lag node_lag(const struct node *n, uint32_t *shard)
     uint64_t unapplied = 0;
     for (uint32_t i = 0; i < n->seat_count; i++) {
         const struct seat *seat = &n->seats[i];
-        uint64_t applied = seat->replica == NULL ? UINT64_MAX : replica_status(seat->replica)->applied;
+        *shard = seat->shard;
+        if (seat->moves_in && n->join.life > 1) {
+            return LAG_FILLING;
+        }
+        if (seat->replica == NULL) {
+            continue;
+        }
+        uint64_t applied = replica_status(seat->replica)->applied;
+        if (applied < seat->offered) {
+            return LAG_SNAPSHOT;
+        }
         unapplied += applied < seat->owed ? seat->owed - applied : 0;
-        enum node_lag lag = seat->moves_in && n->join.life > 1 ? LAG_FILLING
-                            : applied < seat->offered          ? LAG_SNAPSHOT
-                            : unapplied > APPLY_BEHIND_ENTRIES ? LAG_APPLYING
-                                                               : LAG_NONE;
-        if (lag != LAG_NONE) {
-            *shard = seat->shard;
-            return lag;
+        if (unapplied > APPLY_BEHIND_ENTRIES) {
+            return LAG_APPLYING;
         }
     }
     return LAG_NONE;

@@ -199,7 +199,7 @@ enum node_lag {
     LAG_APPLYING, /* it had to pause (applying.h), and with others that had it still lacks many entries */
 };
 
-/* Is there a replica here that is of little use to its shard for now? Then why, and its shard. */
+/* Why the first replica here that lags does so, and its shard; with LAG_NONE *shard means nothing. */
 enum node_lag node_lag(const struct node *n, uint32_t *shard);
 
 struct replica *node_replica(struct node *n, uint32_t shard); /* NULL: none here, or not started yet */
