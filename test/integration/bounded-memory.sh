@@ -10,6 +10,7 @@ if grep -q __asan_init "$bin/dkvd"; then
     [[ -x $bin/dkvd && -x $bin/abuse ]] || { echo "  skipped: needs a build without sanitizers" && exit 77; }
 fi
 source "$here/../lib/cluster.sh"
+source "$here/../lib/bytes.sh"
 NODES=1 REPLICAS=1 SHARDS=4
 NODE_FLAGS=(--max-memory 512M) # so all connections may take 64 MiB
 cluster_init "$bin"
@@ -76,7 +77,6 @@ abuse $flood_kb flood "$client" 1000000 6 "$get"
 [[ ${ABUSE##*messages=} -lt 1000000 ]] || fail "a million requests were read, and no answer was taken: nothing paused"
 
 # The same in the protocol of Redis; then a megabyte a request, in both.
-hex() { printf '%b' "$1" | od -An -v -tx1 | tr -d ' \n'; }
 resp_get=$(hex '*2\r\n$3\r\nGET\r\n$64\r\n')$(printf '6b%.0s' {1..64})0d0a
 ctl put "$(printf 'k%.0s' {1..64})" "$(printf 'v%.0s' {1..64})" >/dev/null
 abuse $flood_kb flood "$client" 1000000 4 "$resp_get"

@@ -3,6 +3,7 @@
 # their connection, whatever stands behind them is no request; what is only wrong is told so and the connection goes on.
 # Meanwhile 200 clients send a byte a second.
 source "$(dirname "$0")/../lib/cluster.sh"
+source "$(dirname "$0")/../lib/bytes.sh"
 NODES=1 REPLICAS=1 SHARDS=2
 cluster_init "$@"
 cluster_start
@@ -12,7 +13,6 @@ host=$'Host: localhost\r\n'
 end=$'\r\n'
 chunked=$'PUT /kv/k HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n'
 behind=$'GET /v1/ring/behind HTTP/1.1\r\nHost: localhost\r\n\r\n' # its answer has the word "behind"
-rep() { printf "%.0s$2" $(seq "$1"); }                             # N TEXT: N times
 json() { # BODY
     local LC_ALL=C # its length is one of bytes
     printf 'PUT /kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s' "${#1}" "$1"
@@ -21,22 +21,23 @@ put() { # FIELDS: a head with a body of one byte, or what they say
     printf 'PUT /kv/k HTTP/1.1\r\nHost: localhost\r\n%b\r\nx' "$1"
 }
 
-hex() { od -An -v -tx1 | tr -d ' \n'; }
-unhex() { printf '%b' "$(sed 's/../\\x&/g')"; }
-
-"$BIN/abuse" drip "$port" 200 14 "$(printf 'GET / HTTP/1.1\r\nX: ' | hex)" >"$DIR/drip" &
+"$BIN/abuse" drip "$port" 200 14 "$(hex 'GET / HTTP/1.1\r\nX: ')" >"$DIR/drip" &
 OTHERS+=($!)
 drip=$!
 
 shopt -s lastpipe # what is at the end of a pipe counts here
-# Send a request and, behind it, a good one. Wanted: the status, and whether the good one is answered.
+# Send what is on standard input and, behind it, a good request; listen until that is answered or the connection ends.
+last_word=$(hex '"key":"behind"')
+ask() { { cat; printf '%s' "$behind"; } | "$BIN/abuse" ask "$port" 1000000 20 - "$last_word"; }
+
+# Wanted: the status, and whether the good one is answered.
 cases=0
 try() { # NAME STATUS goes-on|ends, the request on standard input
-    local out went=ends
-    out=$({ cat; printf '%s' "$behind"; } | hex)
-    out=$("$BIN/abuse" ask "$port" 4000 5 "$out") || fail "$1: $out"
+    local out went=hangs
+    out=$(ask) || fail "$1: $out"
+    [[ $out != *open=0* ]] || went=ends
+    [[ $out != *"$last_word"* ]] || went=goes-on
     out=$(head -n 1 <<<"$out" | unhex | tr -d '\0')
-    [[ $out != *'"key":"behind"'* ]] || went=goes-on
     [[ $out == "HTTP/1.1 $2 "* || ($2 == none && -z $out) ]] || fail "$1: no $2: $out"
     [[ $went == "$3" ]] || fail "$1: the connection $went: $out"
     nodes_are_alive
@@ -127,8 +128,7 @@ json "{\"value\":\"$(rep 9000 '\\u0000')\"}" | try "9,000 NULs" 200 goes-on
 
 say "$cases cases"
 line "rubbish$end$end" | try "no request at all" none ends
-answers=$("$BIN/abuse" ask "$port" 1000000 20 "$(rep 1000 "$(printf 'GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n' | hex)")" |
-    head -n 1 | unhex | grep -o 'HTTP/1.1 200' | wc -l)
+answers=$(rep 999 'GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n' | ask | sed -n 1p | unhex | grep -o 'HTTP/1.1 200' | wc -l)
 ((answers == 1000)) || fail "of 1,000 requests in one write $answers were answered"
 say "1,000 requests in one write are answered"
 

@@ -2,13 +2,12 @@
 # The client port of a real node, case by case: what is no message loses the connection, what is only a wrong request is
 # told so and the connection goes on. Each case is sent with a good request behind it, which must be answered, or must not.
 source "$(dirname "$0")/../lib/cluster.sh"
+source "$(dirname "$0")/../lib/bytes.sh"
 NODES=1 REPLICAS=1 SHARDS=2
 cluster_init "$@"
 cluster_start
 port=$(client_port n1)
 
-hex() { printf '%s' "$1" | od -An -v -tx1 | tr -d ' \n'; }
-rep() { printf "%.0s$2" $(seq "$1"); } # N HEX: N times
 # [0, 1, METHOD, with the params to follow
 call() { printf '940001a%x%s' ${#1} "$(hex "$1")"; }
 
@@ -18,7 +17,7 @@ limit=a5$(hex limit)
 timeout_ms=aa$(hex timeout_ms)
 ttl=a3$(hex ttl)
 health=94007ea6$(hex health)80 # its answer has the id 7e
-lost='lost'                    # whatever is said, the good request is not answered
+lost='lost'                    # whatever is said, the connection ends and the good request is not answered
 bad=14 large=15 unsupported=17 # codes of errors, in hex
 
 # NAME | HEX | the code of the error, or ok, or lost
@@ -66,40 +65,36 @@ cases=(
     "a field that nobody knows | $(call put)83${key}a16b${value}a176${ttl}cf$(rep 8 ff) | ok"
 )
 
+# A request is on standard input, the good one is sent behind it. Their answers come in any order.
+try() { # NAME WANT
+    local out awaited=(94017ec0)
+    case $2 in
+    lost) ;;
+    ok) awaited+=(940101c0) ;;
+    *) awaited+=("a4$(hex code)$2") ;;
+    esac
+    out=$({ cat; unhex <<<"$health"; } | "$BIN/abuse" ask "$port" 600 20 - "${awaited[@]}") || fail "$1: $out"
+    nodes_are_alive
+    case $2 in
+    lost) [[ $out != *94017ec0* && $out == *open=0* ]] || fail "$1: the connection went on: $out" ;;
+    ok) [[ $out == *94017ec0* && $out == *940101c0* ]] || fail "$1: was refused: $out" ;;
+    *) [[ $out == *94017ec0* && $out == *9401018[23]"${awaited[1]}"* ]] || fail "$1: no error $2: $out" ;;
+    esac
+}
+
+shopt -s lastpipe # what fails at the end of a pipe ends the script
 for case in "${cases[@]}"; do
     IFS='|' read -r name bytes want <<<"$case"
-    want=${want// /}
-    out=$("$BIN/abuse" ask "$port" 600 1 "${bytes// /}$health") || fail "$name: $out"
-    out=${out%%$'\n'*}
-    nodes_are_alive
-    answered=no
-    [[ $out != *94017ec0* ]] || answered=yes
-    case $want in
-    lost) [[ $answered == no ]] || fail "$name: the connection went on: $out" ;;
-    ok) [[ $answered == yes && $out == *940101c0* ]] || fail "$name: was refused: $out" ;;
-    *) [[ $answered == yes && $out == *9401018[23]a4$(hex code)$want* ]] || fail "$name: no error $want: $out" ;;
-    esac
+    unhex <<<"${bytes// /}" | try "$name" "${want// /}"
 done
 say "${#cases[@]} cases, good and bad"
 
-# The largest value, and one byte more: told, and the connection goes on.
-big() { printf '%s' "$(call put)82${key}a16b${value}c6$(printf '%08x' "$1")"; }
-# An argument of the shell holds 128 KB, so these go by another way.
-send_big() { # BYTES
-    local fd
-    exec {fd}<>"/dev/tcp/127.0.0.1/$port"
-    {
-        printf '%b' "$(big "$1" | sed 's/../\\x&/g')"
-        head -c "$1" /dev/zero
-        printf '%b' "$(printf '%s' "$health" | sed 's/../\\x&/g')"
-    } >&"$fd"
-    OUT=$(timeout 10 head -c 60 <&"$fd" | od -An -v -tx1 | tr -d ' \n')
-    exec {fd}>&-
+put_of() { # BYTES
+    unhex <<<"$(call put)82${key}a16b${value}c6$(printf '%08x' "$1")"
+    head -c "$1" /dev/zero
 }
-send_big $((1 << 20))
-[[ $OUT == *940101c0* || $OUT == *94017ec0* ]] || fail "a value of 1 MiB: $OUT"
-send_big $(((1 << 20) + 1))
-[[ $OUT == *9401018[23]a4$(hex code)$large* ]] || fail "a value of 1 MiB and a byte: $OUT"
+put_of $((1 << 20)) | try "a value of 1 MiB" ok
+put_of $(((1 << 20) + 1)) | try "a value of 1 MiB and a byte" "$large"
 say "a value of 1 MiB is taken, one of a byte more refused, the connection stays"
 
 expect_out OK ctl put after all

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Strangers at the peer port of a working cluster: each is cut off, no leader changes, no link breaks, no write is slow.
 source "$(dirname "$0")/../lib/cluster.sh"
+source "$(dirname "$0")/../lib/bytes.sh"
 cluster_init "$@"
 cluster_start
 cluster_wait_spread
 key=${KEY_OF[1]}
 expect_out OK ctl put "$key" before
 
-rep() { printf "%.0s$2" $(seq "$1"); } # N HEX: N times
 leaders() { shard_table | awk '{ print $1, $2 }'; }
 
 # NAME | HEX: [4 length][1 version][1 kind][2 flags][8 id][body][4 crc32c], all of no HELLO or a broken one

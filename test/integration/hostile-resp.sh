@@ -3,12 +3,12 @@
 # behind it: bytes that are no request lose the connection, and the PING is not answered; what is only a wrong command is
 # told so in the words of Redis, and the PING is answered.
 source "$(dirname "$0")/../lib/cluster.sh"
+source "$(dirname "$0")/../lib/bytes.sh"
 NODES=1 REPLICAS=1 SHARDS=2
 cluster_init "$@"
 cluster_start
 port=$(client_port n1)
 
-rep() { printf "%.0s$2" $(seq "$1"); } # N TEXT: N times
 # WORDS...: a command as an array, as printf takes it
 array() {
     local word

@@ -81,8 +81,8 @@ if WITH_CHECK
 TESTS += test/integration/sim-controls.sh
 endif
 EXTRA_DIST += test/integration/sim-controls.sh
-EXTRA_DIST += $(integration_tests) test/lib/chaos.sh test/lib/clock.sh test/lib/cluster.sh test/lib/disk.sh \
-	test/lib/network.sh test/lib/peers.sh test/lib/relay.sh test/lib/talk.sh \
+EXTRA_DIST += $(integration_tests) test/lib/bytes.sh test/lib/chaos.sh test/lib/clock.sh test/lib/cluster.sh \
+	test/lib/disk.sh test/lib/network.sh test/lib/peers.sh test/lib/relay.sh test/lib/talk.sh \
 	test/bench/etcd.go \
 	test/data/resp test/integration/resp-clients.py test/integration/resp-hiredis.c \
 	test/integration/resp-multi.py test/integration/resp-random.py \

@@ -4,11 +4,13 @@
  *   abuse claim PORT N SECONDS HEX   N connections, each sends HEX at once, then nothing more
  *   abuse hoard PORT N SECONDS HEX   the same, and none of them reads
  *   abuse flood PORT N SECONDS HEX   one connection, sends HEX N times over and never reads
- *   abuse ask PORT N SECONDS HEX     one connection, sends HEX once and prints the first N bytes of what
+ *   abuse ask PORT N SECONDS HEX AWAITED...
+ *                                    one connection, sends HEX once and prints the first N bytes of what
  *                                    comes back, in hex
  *
- * All call 127.0.0.1 and hold what they have for so many seconds; claim and ask end early when all their
- * connections were closed, ask also when it was answered. The last line of the output tells how many
+ * HEX may be "-": standard input, as it is. All call 127.0.0.1 and hold what they have for so many seconds;
+ * claim and ask end early when all their connections were closed, ask also when each AWAITED (hex, too) has
+ * come. Silence ends nothing: a disk may take its time. The last line of the output tells how many
  * connections are open at the end, and how much was sent. */
 #include "base/buf.h"
 #include "base/mem.h"
@@ -22,19 +24,21 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
 #define CONNECTIONS_MAX 1000u
 #define CHUNK_BYTES     65536u
-#define QUIET_MS        100u /* so long without another byte, and the answer is over */
+#define AWAITED_MAX     4u
 
 struct abuse {
     uint16_t port;
     uint64_t n;
     uint64_t seconds;
     struct buf bytes; /* HEX */
+    struct buf awaited[AWAITED_MAX];
     struct pollfd fds[CONNECTIONS_MAX];
     size_t connections;
     bool is_narrow;    /* the kernel is to hold little of what comes */
@@ -98,31 +102,31 @@ static size_t abuse_open(const struct abuse *a)
     return open;
 }
 
-/* Has what ask waits for come? */
-static bool abuse_is_answered(const struct abuse *a)
-{
-    return a->heard_most > 0 && a->heard.len == a->heard_most;
-}
-
-/* Read for that long; notice who was hung up on. */
-static void abuse_listen(struct abuse *a, uint64_t ms)
+/* Read what has come, for at most that long; notice who was hung up on. */
+static void abuse_hear(struct abuse *a, uint64_t ms)
 {
     static uint8_t came[CHUNK_BYTES];
-    uint64_t end = now_ms() + ms;
-    for (uint64_t now = now_ms(); now < end && abuse_open(a) > 0 && !abuse_is_answered(a); now = now_ms()) {
-        poll(a->fds, a->connections, (int)(end - now));
-        for (size_t i = 0; i < a->connections; i++) {
-            struct pollfd *p = &a->fds[i];
-            if (p->fd < 0 || p->revents == 0) {
-                continue;
-            }
-            ssize_t n = read(p->fd, came, sizeof came);
-            size_t wanted = a->heard_most - a->heard.len;
-            buf_put(&a->heard, slice_of(came, n < 0 ? 0 : (size_t)n < wanted ? (size_t)n : wanted));
-            if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
-                abuse_hang_up(p);
-            }
+    poll(a->fds, a->connections, (int)ms);
+    for (size_t i = 0; i < a->connections; i++) {
+        struct pollfd *p = &a->fds[i];
+        if (p->fd < 0 || p->revents == 0) {
+            continue;
         }
+        ssize_t n = read(p->fd, came, sizeof came);
+        size_t wanted = a->heard_most - a->heard.len;
+        buf_put(&a->heard, slice_of(came, n < 0 ? 0 : (size_t)n < wanted ? (size_t)n : wanted));
+        if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+            abuse_hang_up(p);
+        }
+    }
+}
+
+/* The same for all of that time, while anybody is there. */
+static void abuse_listen(struct abuse *a, uint64_t ms)
+{
+    uint64_t end = now_ms() + ms;
+    for (uint64_t now = now_ms(); now < end && abuse_open(a) > 0; now = now_ms()) {
+        abuse_hear(a, end - now);
     }
 }
 
@@ -154,15 +158,28 @@ static void abuse_hoard(struct abuse *a)
     abuse_claim(a);
 }
 
+static bool abuse_is_answered(const struct abuse *a)
+{
+    for (const struct buf *w = a->awaited; w < a->awaited + AWAITED_MAX && w->len > 0; w++) {
+        if (a->heard.len == 0 || memmem(a->heard.data, a->heard.len, w->data, w->len) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void abuse_ask(struct abuse *a)
 {
     struct buf text = {0};
+    struct pollfd *p = &a->fds[0];
+    uint64_t end = now_ms() + a->seconds * 1000;
     a->heard_most = (size_t)a->n;
-    abuse_send(a, &a->fds[0], buf_slice(&a->bytes));
-    size_t before = 1; /* nothing heard is no end yet */
-    for (uint64_t ms = 0; ms < a->seconds * 1000 && a->heard.len != before; ms += QUIET_MS) {
-        before = a->heard.len > 0 ? a->heard.len : before;
-        abuse_listen(a, QUIET_MS);
+    for (uint64_t now = now_ms(); now < end && p->fd >= 0 && !abuse_is_answered(a); now = now_ms()) {
+        if (a->sent < a->bytes.len) {
+            abuse_send(a, p, buf_since(&a->bytes, (size_t)a->sent));
+        }
+        p->events = a->sent < a->bytes.len ? POLLIN | POLLOUT : POLLIN;
+        abuse_hear(a, p->fd < 0 ? 0 : end - now);
     }
     text_put_hex(buf_slice(&a->heard), &text);
     printf("%s\n", buf_text(&text));
@@ -203,13 +220,29 @@ static const struct {
     {"flood", abuse_flood, true}, {"ask", abuse_ask, true},
 };
 
-static bool abuse_parse(struct abuse *a, char **argv)
+/* HEX of the command line. False: it is none, or there is no byte. */
+static bool abuse_parse_bytes(const char *word, struct buf *bytes)
+{
+    static uint8_t came[CHUNK_BYTES];
+    if (strcmp(word, "-") != 0) {
+        return text_parse_hex(slice_str(word), bytes) == DKV_OK && bytes->len > 0;
+    }
+    for (size_t n; (n = fread(came, 1, sizeof came, stdin)) > 0;) {
+        buf_put(bytes, slice_of(came, n));
+    }
+    return buf_ok(bytes) && bytes->len > 0;
+}
+
+static bool abuse_parse(struct abuse *a, char **argv, size_t awaited)
 {
     uint64_t port = 0;
     bool good = text_parse_u64(slice_str(argv[0]), &port) == DKV_OK && port > 0 && port <= UINT16_MAX;
     good = good && text_parse_u64(slice_str(argv[1]), &a->n) == DKV_OK && a->n > 0;
     good = good && text_parse_u64(slice_str(argv[2]), &a->seconds) == DKV_OK;
-    good = good && text_parse_hex(slice_str(argv[3]), &a->bytes) == DKV_OK && a->bytes.len > 0;
+    good = good && abuse_parse_bytes(argv[3], &a->bytes) && awaited <= AWAITED_MAX;
+    for (size_t i = 0; good && i < awaited; i++) {
+        good = abuse_parse_bytes(argv[4 + i], &a->awaited[i]);
+    }
     a->port = (uint16_t)port;
     return good;
 }
@@ -237,13 +270,13 @@ int main(int argc, char **argv)
 {
     static struct abuse a;
     signal(SIGPIPE, SIG_IGN);
-    for (size_t i = 0; argc == 6 && i < sizeof modes / sizeof modes[0]; i++) {
-        if (strcmp(argv[1], modes[i].name) == 0 && abuse_parse(&a, argv + 2)) {
-            int code = abuse_run(&a, i);
-            buf_fini(&a.bytes);
-            return code;
+    for (size_t i = 0; argc >= 6 && i < sizeof modes / sizeof modes[0]; i++) {
+        size_t awaited = (size_t)argc - 6;
+        bool fits = strcmp(argv[1], modes[i].name) == 0 && (awaited > 0) == (modes[i].run == abuse_ask);
+        if (fits && abuse_parse(&a, argv + 2, awaited)) {
+            return abuse_run(&a, i);
         }
     }
-    fprintf(stderr, "usage: abuse drip|claim|hoard|flood|ask PORT N SECONDS HEX\n");
+    fprintf(stderr, "usage: abuse drip|claim|hoard|flood|ask PORT N SECONDS HEX [AWAITED...]\n");
     return EXIT_FAILURE;
 }
