@@ -6,6 +6,8 @@
  * when there is some; the client is gone: the answer ends here. */
 #include "front/door_internal.h"
 
+#include "front/gather.h"
+
 #define ANSWER_BYTES_SMALL 4096u       /* such answers are taken though there is no room */
 #define ASIDE_BYTES_KEPT   (64u << 10) /* of memory for answers before their turn */
 
@@ -34,6 +36,12 @@ void ask_free(struct ask *ask)
     }
 }
 
+/* An mput is as much work as its parts. Of mgets and scans a connection has few, for their answers' sake. */
+static uint32_t ask_places(const struct request *q)
+{
+    return q->op == OP_MPUT ? GATHER_PARTS : 1;
+}
+
 static void conn_count_ask(struct ask *ask)
 {
     struct conn *c = ask->conn;
@@ -41,7 +49,8 @@ static void conn_count_ask(struct ask *ask)
     c->inflight++;
     c->inflight_bytes += ask->weight;
     c->parked_bytes += ask->copy.len;
-    c->door->inflight++;
+    ask->places = ask_places(&ask->call.request);
+    c->door->inflight += ask->places;
 }
 
 /* It is over, and there is room again: parsing may go on. */
@@ -53,7 +62,7 @@ static void conn_drop_ask(struct ask *ask)
     c->inflight_bytes -= ask->weight;
     c->parked_bytes -= ask->copy.len;
     c->waiting_bytes -= ask->waiting.len;
-    c->door->inflight--;
+    c->door->inflight -= ask->places;
     door_touch(c);
     ask_free(ask);
 }

@@ -56,7 +56,7 @@ bool finds_admit(struct router_call *call)
         finds_begin(call, finds_room(r))) {
         return true;
     }
-    call->patience_ms = call->came_ms + (call->deadline_ms - call->came_ms) / WRITE_PATIENCE_PART;
+    call->patience_ms = router_room_until(call);
     list_push(&r->finds.waiting, &call->link);
     r->finds.look_ms = 0;
     return false;

@@ -24,6 +24,7 @@ struct gather {
     const struct gather_rules *rules;
     void *ctx;
     uint32_t n;
+    uint32_t keys;
     uint32_t next;    /* the first part that was not asked */
     uint32_t asked;   /* parts on their way */
     uint32_t answers; /* good ones */
@@ -46,6 +47,7 @@ static void gather_ask(struct gather *g, struct part *part)
     g->rules->ask(g->ctx, part->index, &part->call.request, &part->keep);
     g->asked++;
     g->call->router->parts++;
+    bulkhead_of(g->call)->parts++;
     router_submit(g->call->router, &part->call);
 }
 
@@ -76,6 +78,7 @@ static void gather_finish(struct gather *g)
 {
     struct router_call *call = g->call;
     call->router->gathered_bytes -= g->bytes;
+    bulkhead_of(call)->keys -= g->keys;
     bool has_time = router_now(call->router) < call->patience_ms && !call->router->stopped;
     if (g->is_crowded) {
         router_fail(call, DKV_LIMIT, "too many long answers are being put together at this node");
@@ -149,6 +152,7 @@ static void gather_on_part(struct router_call *call, const struct reply *reply)
     gather_time(g, call);
     g->asked--;
     call->router->parts--;
+    bulkhead_of(g->call)->parts--;
     gather_add(g, call, reply);
     g->is_crowded = g->is_crowded || !gather_make_room(g, reply->value.len);
     if (g->is_crowded || !g->rules->take(g->ctx, part->index, reply)) {
@@ -166,12 +170,13 @@ static void gather_on_part(struct router_call *call, const struct reply *reply)
     }
 }
 
-void gather_start(struct router_call *call, uint32_t n, const struct gather_rules *rules, void *ctx)
+void gather_start(struct router_call *call, uint32_t n, uint32_t keys, const struct gather_rules *rules,
+                  void *ctx)
 {
     ensure(n > 0);
     struct gather *g = mem_alloc(sizeof *g);
     if (g != NULL) {
-        *g = (struct gather){.call = call, .rules = rules, .ctx = ctx, .n = n};
+        *g = (struct gather){.call = call, .rules = rules, .ctx = ctx, .n = n, .keys = keys};
         gather_widen(g, GATHER_PARTS);
     }
     if (g == NULL || g->asked == 0) {
@@ -180,6 +185,7 @@ void gather_start(struct router_call *call, uint32_t n, const struct gather_rule
         router_fail(call, DKV_NO_MEMORY, NULL);
         return;
     }
+    bulkhead_of(call)->keys += keys;
     call->slowest.ms = 0;
     router_enter(call, STAGE_PARTS);
 }

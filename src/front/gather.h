@@ -32,8 +32,9 @@ struct gather_rules {
     void (*release)(void *ctx);
 };
 
-/* Ask n parts (at least one) and answer the call, later. Takes ctx; without memory it is released and the
- * call answered at once. */
-void gather_start(struct router_call *call, uint32_t n, const struct gather_rules *rules, void *ctx);
+/* Ask n parts (at least one), which are of so many keys at most, and answer the call, later. The call has
+ * passed bulkhead_enter(). Takes ctx; without memory it is released and the call answered at once. */
+void gather_start(struct router_call *call, uint32_t n, uint32_t keys, const struct gather_rules *rules,
+                  void *ctx);
 
 #endif

@@ -3,6 +3,8 @@ noinst_LIBRARIES += libfront.a
 libfront_a_SOURCES = \
 	src/front/admit.c \
 	src/front/admit.h \
+	src/front/bulkhead.c \
+	src/front/bulkhead.h \
 	src/front/cursors.c \
 	src/front/cursors.h \
 	src/front/detour.c \

@@ -2,6 +2,7 @@
 #include "front/many.h"
 
 #include "front/admit.h"
+#include "front/bulkhead.h"
 #include "front/gather.h"
 #include "front/keyed.h"
 #include "front/place.h"
@@ -249,10 +250,9 @@ static void many_split(struct router_call *call)
         router_fail(call, DKV_NO_MEMORY, NULL);
         return;
     }
-    call->shard = 0; /* of several */
     many_uncount(call);
     many_read_keys(m, node_ring(router_node(call->router)));
-    gather_start(call, m->part_count, &many_rules, m);
+    gather_start(call, m->part_count, m->n, &many_rules, m);
 }
 
 void many_route(struct router_call *call)
@@ -264,7 +264,8 @@ void many_route(struct router_call *call)
     if (call->request.shard != 0 && (!one || call->shard != call->request.shard)) {
         router_fail(call, DKV_WRONG_SHARD, "not all of these keys are of the shard named");
     } else if (!one) {
-        many_split(call);
+        call->shard = 0; /* of several */
+        bulkhead_enter(call, many_split);
     } else if (outage_admit(call)) {
         keyed_go(call);
     }

@@ -23,6 +23,7 @@
 
 #define TIMEOUT_MS_DEFAULT 5000u
 #define SILENCE_MS         2000u /* so long a node is waited for at first, however long elections take */
+#define PATIENCE_PART      4u /* of its time at most a write waits before it is sent, and any call for room */
 #define RETRY_MS           10u
 #define LENGTHY_US         1000u /* for answers that take long, before others have their turn */
 
@@ -45,6 +46,7 @@ struct router *router_new(const struct router_config *config)
     list_init(&r->looks);
     list_init(&r->surveys);
     list_init(&r->finds.waiting);
+    bulkheads_init(&r->bulkheads);
     watches_init(&r->watches);
     once_init(&r->once, config->identity);
     r->doc = pack_doc_new();
@@ -465,7 +467,7 @@ static void router_route(struct router_call *call)
  * and then does not know. */
 static uint64_t router_patience(const struct router *r, const struct request *q, uint64_t time_ms)
 {
-    uint64_t most = op_is_write(q->op) ? time_ms / WRITE_PATIENCE_PART : time_ms;
+    uint64_t most = op_is_write(q->op) ? time_ms / PATIENCE_PART : time_ms;
     return most < r->config.election_ms ? most : r->config.election_ms;
 }
 
@@ -501,6 +503,11 @@ uint64_t router_parts_until(const struct router_call *call)
     uint64_t now = router_now(call->router);
     uint64_t quarter = call->deadline_ms > now ? (call->deadline_ms - now) / 4 : 0;
     return now + (quarter < PARTS_WAIT_MS ? quarter : PARTS_WAIT_MS);
+}
+
+uint64_t router_room_until(const struct router_call *call)
+{
+    return call->came_ms + (call->deadline_ms - call->came_ms) / PATIENCE_PART;
 }
 
 void router_count_as(const struct router_call *call, const struct request *q, const struct reply *reply)
@@ -584,6 +591,7 @@ bool router_turn(struct router *r)
         router_run(r, &now);
     }
     finds_turn(r);
+    bulkheads_turn(r);
     list_detach(&r->fresh, &now);
     router_run(r, &now);
     router_run_lengthy(r, &r->looks); /* does not wait behind what keeps the node busy */
@@ -602,6 +610,7 @@ uint64_t router_deadline(const struct router *r)
 {
     uint64_t at = deadline_earlier(r->retry_ms, watches_deadline(&r->watches));
     at = deadline_earlier(at, finds_deadline(&r->finds));
+    at = deadline_earlier(at, bulkheads_deadline(&r->bulkheads));
     bool idle = list_empty(&r->fresh) && list_empty(&r->pages) && list_empty(&r->looks);
     return idle ? at : 0;
 }

@@ -12,7 +12,8 @@
  * (front/outage.h). A transfer goes to the shard's leader and is answered when another one leads; a
  * replacement of a node goes to the leader of the meta group (front/leaders.h).
  *
- * A request of several shards is cut into parts, each of which is such a call of its own (front/gather.h). */
+ * A request of several shards is cut into parts, each of which is such a call of its own (front/gather.h),
+ * when there is room for them (front/bulkhead.h). */
 #ifndef DKV_FRONT_ROUTER_H
 #define DKV_FRONT_ROUTER_H
 

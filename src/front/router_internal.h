@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/spares.h"
+#include "front/bulkhead.h"
 #include "front/detour.h"
 #include "front/finds.h"
 #include "front/once.h"
@@ -17,8 +18,7 @@
 #include "front/tally.h"
 #include "front/watch.h"
 
-#define PARTS_WAIT_MS       1000u
-#define WRITE_PATIENCE_PART 4u /* of its time at most a write waits before it is sent: router_patience() */
+#define PARTS_WAIT_MS 1000u
 
 /* What the log was told of the node's health. */
 struct health_told {
@@ -54,6 +54,7 @@ struct router {
     struct spares guests; /* memory for requests of other nodes */
     struct once once;
     struct finds finds;
+    struct bulkheads bulkheads;
     struct detour detours[SHARDS_MAX + 1];
     struct outage outages[SHARDS_MAX + 1];
     uint32_t asked[SHARDS_MAX + 1]; /* where router_any_replica() and watches begin */
@@ -111,6 +112,9 @@ bool router_ask_another(struct router_call *call, unsigned nth, forward_cb cb);
 /* Until when other nodes are waited for that all are asked something: PARTS_WAIT_MS, but less than the third
  * of its time after which a client asks elsewhere. */
 uint64_t router_parts_until(const struct router_call *call);
+
+/* Until when a call waits for room at this node: while its client can still ask elsewhere. */
+uint64_t router_room_until(const struct router_call *call);
 
 /* What another node answered is the answer. */
 void router_answer_as(struct router_call *call, const struct reply *reply);

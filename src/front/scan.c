@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "front/admit.h"
+#include "front/bulkhead.h"
 #include "front/gather.h"
 #include "proto/pack.h"
 
@@ -333,11 +334,8 @@ static void merge_finish(void *ctx, struct reply *reply)
 static const struct gather_rules merge_rules = {
     .ask = merge_ask, .take = merge_take, .finish = merge_finish, .release = merge_release};
 
-void scan_gather(struct router_call *call)
+static void merge_start(struct router_call *call)
 {
-    if (!admit_level(call)) {
-        return;
-    }
     const struct map *map = node_map(router_node(call->router));
     uint32_t shards = map->shard_count - 1;
     struct page_limits limits = page_limits(&call->request);
@@ -360,5 +358,12 @@ void scan_gather(struct router_call *call)
         .doc = doc,
     };
     list_init(&m->kept);
-    gather_start(call, shards, &merge_rules, m);
+    gather_start(call, shards, shards * m->share.keys, &merge_rules, m);
+}
+
+void scan_gather(struct router_call *call)
+{
+    if (admit_level(call)) {
+        bulkhead_enter(call, merge_start);
+    }
 }

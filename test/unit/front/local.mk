@@ -15,6 +15,7 @@ test_front_SOURCES = \
 	test/unit/front/test_backup.c \
 	test/unit/front/test_cluster.c \
 	test/unit/front/test_bounds.c \
+	test/unit/front/test_bulkhead.c \
 	test/unit/front/test_crowd.c \
 	test/unit/front/test_cursors.c \
 	test/unit/front/test_deadlines.c \

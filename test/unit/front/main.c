@@ -18,6 +18,7 @@ int main(void)
     srunner_add_suite(runner, many_suite());
     srunner_add_suite(runner, metrics_suite());
     srunner_add_suite(runner, moments_suite());
+    srunner_add_suite(runner, bulkhead_suite());
     srunner_add_suite(runner, crowd_suite());
     srunner_add_suite(runner, cursors_suite());
     srunner_add_suite(runner, resp_suite());

@@ -127,6 +127,29 @@ START_TEST(answers_that_wait_behind_slow_writes_have_a_bound_together)
 }
 END_TEST
 
+START_TEST(an_mset_counts_with_its_parts)
+{
+    enum { MSETS = 100 };
+    struct buf text = {0};
+    hall.world->hosts[1].write_ms = 300;
+    for (unsigned i = 0; i < CROWD; i++) {
+        buf_reset(&text);
+        for (unsigned k = 0; k < MSETS; k++) {
+            buf_printf(&text, "MSET a%u.%u 1 b%u.%u 1\r\n", i, k, i, k);
+        }
+        arrive(i, buf_text(&text), 0);
+    }
+    buf_fini(&text);
+    hall_pass(&hall, 100);
+    ck_assert_uint_le(conn(CROWD - 1)->inflight, MSETS / 2);
+    hall_settle(&hall);
+    for (unsigned i = 0; i < CROWD; i++) {
+        ck_assert_uint_eq(crowd[i].heard.len, MSETS * strlen("+OK\r\n"));
+    }
+    ck_assert_uint_eq(hall.door->inflight, 0);
+}
+END_TEST
+
 Suite *crowd_suite(void)
 {
     Suite *s = suite_create("crowd");
@@ -137,6 +160,7 @@ Suite *crowd_suite(void)
     tcase_add_test(t, a_turn_ends_though_each_asks_once_and_who_had_none_is_first_in_the_next);
     tcase_add_test(t, when_the_turn_is_gone_no_more_is_read_than_counts_for_nothing);
     tcase_add_test(t, answers_that_wait_behind_slow_writes_have_a_bound_together);
+    tcase_add_test(t, an_mset_counts_with_its_parts);
     suite_add_tcase(s, t);
     return s;
 }

@@ -1,0 +1,99 @@
+/* bulkhead.c - see bulkhead.h. */
+#include "front/bulkhead.h"
+
+#include "front/router_internal.h"
+
+#define BULKHEAD_LOOK_MS 50u /* tens of thousands may wait */
+
+void bulkheads_init(struct bulkheads *all)
+{
+    *all = (struct bulkheads){0};
+    for (size_t kind = 0; kind < BULKHEAD_KINDS; kind++) {
+        list_init(&all->of[kind].waiting);
+    }
+}
+
+struct bulkhead *bulkhead_of(const struct router_call *call)
+{
+    struct bulkhead *of = call->router->bulkheads.of;
+    bool is_weak = call->request.consistency != READ_LINEARIZABLE;
+    if (call->request.op == OP_SCAN) {
+        return &of[is_weak ? BULKHEAD_WEAK_SCANS : BULKHEAD_SCANS];
+    }
+    if (call->request.op == OP_MGET) {
+        return &of[is_weak ? BULKHEAD_WEAK_MGETS : BULKHEAD_MGETS];
+    }
+    return &of[BULKHEAD_MPUTS];
+}
+
+static bool bulkhead_has_room(const struct bulkhead *b)
+{
+    return b->parts < BULKHEAD_PARTS && b->keys < BULKHEAD_KEYS;
+}
+
+void bulkhead_enter(struct router_call *call, void (*cut)(struct router_call *call))
+{
+    struct bulkhead *b = bulkhead_of(call);
+    if (list_empty(&b->waiting) && bulkhead_has_room(b)) {
+        cut(call);
+        return;
+    }
+    router_enter(call, STAGE_WAITS);
+    call->go = cut;
+    list_push(&b->waiting, &call->link);
+}
+
+static bool bulkhead_is_in_vain(const struct router_call *call, uint64_t now_ms)
+{
+    uint64_t half_ms = call->came_ms + (call->deadline_ms - call->came_ms) / 2;
+    return now_ms >= (call->proto == PROTO_NATIVE ? router_room_until(call) : half_ms) ||
+           (call->abandoned && !op_is_write(call->request.op));
+}
+
+/* Their times differ, so the oldest need not be the first whose time is over. */
+static void bulkhead_turn_away(struct router *r, struct bulkhead *b)
+{
+    uint64_t now_ms = router_now(r);
+    for (struct link *item = b->waiting.next; item != &b->waiting;) {
+        struct router_call *call = CONTAINER(item, struct router_call, link);
+        item = item->next;
+        if (r->stopped || bulkhead_is_in_vain(call, now_ms)) {
+            list_remove(&call->link);
+            router_fail(call, DKV_UNAVAILABLE,
+                        r->stopped ? "the node is shutting down"
+                                   : "this node had too many requests of several shards before it");
+        }
+    }
+}
+
+void bulkheads_turn(struct router *r)
+{
+    struct bulkheads *all = &r->bulkheads;
+    if (bulkheads_deadline(all) == UINT64_MAX) {
+        return; /* and the clock need not be read */
+    }
+    bool looks = r->stopped || router_now(r) >= all->look_ms;
+    if (looks) {
+        all->look_ms = router_now(r) + BULKHEAD_LOOK_MS;
+    }
+    for (struct bulkhead *b = all->of; b < all->of + BULKHEAD_KINDS; b++) {
+        if (looks) {
+            bulkhead_turn_away(r, b);
+        }
+        while (!list_empty(&b->waiting) && bulkhead_has_room(b)) {
+            struct router_call *call = CONTAINER(list_pop(&b->waiting), struct router_call, link);
+            call->go(call);
+        }
+    }
+}
+
+uint64_t bulkheads_deadline(const struct bulkheads *all)
+{
+    uint64_t at = UINT64_MAX;
+    for (const struct bulkhead *b = all->of; b < all->of + BULKHEAD_KINDS && at > 0; b++) {
+        if (!list_empty(&b->waiting)) {
+            at = bulkhead_has_room(b) ? 0 : all->look_ms;
+        }
+    }
+    return at;
+}
