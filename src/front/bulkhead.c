@@ -15,15 +15,10 @@ void bulkheads_init(struct bulkheads *all)
 
 struct bulkhead *bulkhead_of(const struct router_call *call)
 {
-    struct bulkhead *of = call->router->bulkheads.of;
-    bool is_weak = call->request.consistency != READ_LINEARIZABLE;
-    if (call->request.op == OP_SCAN) {
-        return &of[is_weak ? BULKHEAD_WEAK_SCANS : BULKHEAD_SCANS];
-    }
-    if (call->request.op == OP_MGET) {
-        return &of[is_weak ? BULKHEAD_WEAK_MGETS : BULKHEAD_MGETS];
-    }
-    return &of[BULKHEAD_MPUTS];
+    const struct request *q = &call->request;
+    size_t level = q->consistency == READ_LINEARIZABLE ? 0 : q->consistency == READ_SESSION ? 1 : 2;
+    size_t kind = q->op == OP_SCAN ? level : q->op == OP_MGET ? 3 + level : 6;
+    return &call->router->bulkheads.of[kind];
 }
 
 static bool bulkhead_has_room(const struct bulkhead *b)
@@ -41,6 +36,7 @@ void bulkhead_enter(struct router_call *call, void (*cut)(struct router_call *ca
     router_enter(call, STAGE_WAITS);
     call->go = cut;
     list_push(&b->waiting, &call->link);
+    call->router->bulkheads.waiting++;
 }
 
 static bool bulkhead_is_in_vain(const struct router_call *call, uint64_t now_ms)
@@ -48,6 +44,21 @@ static bool bulkhead_is_in_vain(const struct router_call *call, uint64_t now_ms)
     uint64_t half_ms = call->came_ms + (call->deadline_ms - call->came_ms) / 2;
     return now_ms >= (call->proto == PROTO_NATIVE ? router_room_until(call) : half_ms) ||
            (call->abandoned && !op_is_write(call->request.op));
+}
+
+/* It waits no longer. */
+static void bulkhead_leave(struct router_call *call)
+{
+    struct router *r = call->router;
+    list_remove(&call->link);
+    r->bulkheads.waiting--;
+    if (r->stopped) {
+        router_fail(call, DKV_UNAVAILABLE, "the node is shutting down");
+    } else if (bulkhead_is_in_vain(call, router_now(r))) {
+        router_fail(call, DKV_UNAVAILABLE, "this node had too many requests of several shards before it");
+    } else {
+        call->go(call);
+    }
 }
 
 /* Their times differ, so the oldest need not be the first whose time is over. */
@@ -58,10 +69,7 @@ static void bulkhead_turn_away(struct router *r, struct bulkhead *b)
         struct router_call *call = CONTAINER(item, struct router_call, link);
         item = item->next;
         if (r->stopped || bulkhead_is_in_vain(call, now_ms)) {
-            list_remove(&call->link);
-            router_fail(call, DKV_UNAVAILABLE,
-                        r->stopped ? "the node is shutting down"
-                                   : "this node had too many requests of several shards before it");
+            bulkhead_leave(call);
         }
     }
 }
@@ -69,7 +77,7 @@ static void bulkhead_turn_away(struct router *r, struct bulkhead *b)
 void bulkheads_turn(struct router *r)
 {
     struct bulkheads *all = &r->bulkheads;
-    if (bulkheads_deadline(all) == UINT64_MAX) {
+    if (all->waiting == 0) {
         return; /* and the clock need not be read */
     }
     bool looks = r->stopped || router_now(r) >= all->look_ms;
@@ -81,19 +89,20 @@ void bulkheads_turn(struct router *r)
             bulkhead_turn_away(r, b);
         }
         while (!list_empty(&b->waiting) && bulkhead_has_room(b)) {
-            struct router_call *call = CONTAINER(list_pop(&b->waiting), struct router_call, link);
-            call->go(call);
+            bulkhead_leave(CONTAINER(b->waiting.next, struct router_call, link));
         }
     }
 }
 
 uint64_t bulkheads_deadline(const struct bulkheads *all)
 {
-    uint64_t at = UINT64_MAX;
-    for (const struct bulkhead *b = all->of; b < all->of + BULKHEAD_KINDS && at > 0; b++) {
-        if (!list_empty(&b->waiting)) {
-            at = bulkhead_has_room(b) ? 0 : all->look_ms;
+    if (all->waiting == 0) {
+        return UINT64_MAX;
+    }
+    for (const struct bulkhead *b = all->of; b < all->of + BULKHEAD_KINDS; b++) {
+        if (!list_empty(&b->waiting) && bulkhead_has_room(b)) {
+            return 0;
         }
     }
-    return at;
+    return all->look_ms;
 }

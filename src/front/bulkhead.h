@@ -20,17 +20,10 @@
 #define BULKHEAD_PARTS 8192u
 #define BULKHEAD_KEYS  262144u
 
+#define BULKHEAD_KINDS 7u /* scans and mgets of each consistency, and mputs */
+
 struct router;
 struct router_call;
-
-enum bulkhead_kind {
-    BULKHEAD_SCANS,
-    BULKHEAD_WEAK_SCANS, /* session and stale */
-    BULKHEAD_MGETS,
-    BULKHEAD_WEAK_MGETS,
-    BULKHEAD_MPUTS,
-    BULKHEAD_KINDS
-};
 
 /* gather.c counts what is under way. */
 struct bulkhead {
@@ -41,6 +34,7 @@ struct bulkhead {
 
 struct bulkheads {
     struct bulkhead of[BULKHEAD_KINDS];
+    uint32_t waiting; /* in all of them */
     uint64_t look_ms; /* when those that wait are next looked at for their time */
 };
 

@@ -36,10 +36,10 @@ void ask_free(struct ask *ask)
     }
 }
 
-/* An mput is as much work as its parts. Of mgets and scans a connection has few, for their answers' sake. */
-static uint32_t ask_places(const struct request *q)
+/* An MSET is as much work as its parts. Of MGETs and SCANs a connection has few, for their answers' sake. */
+static uint32_t ask_places(const struct ask *ask)
 {
-    return q->op == OP_MPUT ? GATHER_PARTS : 1;
+    return ask->call.request.op == OP_MPUT && ask->conn->protocol->in_order ? GATHER_PARTS : 1;
 }
 
 static void conn_count_ask(struct ask *ask)
@@ -49,7 +49,7 @@ static void conn_count_ask(struct ask *ask)
     c->inflight++;
     c->inflight_bytes += ask->weight;
     c->parked_bytes += ask->copy.len;
-    ask->places = ask_places(&ask->call.request);
+    ask->places = ask_places(ask);
     c->door->inflight += ask->places;
 }
 

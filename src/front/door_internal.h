@@ -103,7 +103,7 @@ struct door {
     uint32_t conn_count;
     uint32_t conns_max;
     uint64_t full_ms;          /* turning away is logged once a second at most */
-    uint32_t inflight;         /* requests of all connections; an mput with its parts */
+    uint32_t inflight;         /* requests of all connections; an MSET with its parts */
     size_t turn_bytes;         /* the work of this turn, see door.c */
     const struct conn *writer; /* who asked for the last write, to be compared only, */
     uint64_t wrote_ms;         /* and when */

@@ -79,7 +79,9 @@ for case in "${cases[@]}"; do
     name=${name% } bytes=${bytes# } want=${want# }
     exec {fd}<>"/dev/tcp/127.0.0.1/$port"
     (printf '%b' "${bytes% }$good" >&"$fd") 2>/dev/null || true # it may be closed by then
-    heard=$(timeout 10 cat <&"$fd" | tr -d '\r' | tr '\n' ' ') || true
+    code=0 # a reset is an end, too
+    heard=$(timeout 10 cat <&"$fd" | tr -d '\r' | tr '\n' ' ') || code=$?
+    ((code != 124)) || fail "$name: the connection did not end: $heard"
     exec {fd}>&-
     nodes_are_alive
     if [[ $want == "$lost"* ]]; then

@@ -175,11 +175,11 @@ static void abuse_ask(struct abuse *a)
     uint64_t end = now_ms() + a->seconds * 1000;
     a->heard_most = (size_t)a->n;
     for (uint64_t now = now_ms(); now < end && p->fd >= 0 && !abuse_is_answered(a); now = now_ms()) {
-        if (a->sent < a->bytes.len) {
-            abuse_send(a, p, buf_since(&a->bytes, (size_t)a->sent));
-        }
+        struct slice rest = buf_since(&a->bytes, (size_t)a->sent);
+        ssize_t n = rest.len == 0 ? 0 : write(p->fd, rest.data, rest.len); /* reading tells if it is over */
+        a->sent += n > 0 ? (uint64_t)n : 0;
         p->events = a->sent < a->bytes.len ? POLLIN | POLLOUT : POLLIN;
-        abuse_hear(a, p->fd < 0 ? 0 : end - now);
+        abuse_hear(a, end - now);
     }
     text_put_hex(buf_slice(&a->heard), &text);
     printf("%s\n", buf_text(&text));

@@ -30,9 +30,10 @@ static void teardown(void)
     buf_fini(&body);
 }
 
-static const struct bulkhead *bulkhead(enum bulkhead_kind kind)
+/* That of the calls. */
+static const struct bulkhead *bulkhead(void)
 {
-    return &w->hosts[1].router->bulkheads.of[kind];
+    return bulkhead_of(&calls[0].call);
 }
 
 static void begin(unsigned n, struct request q)
@@ -54,14 +55,14 @@ static struct request of_two(enum op op)
     return (struct request){.op = op, .value = value_for(op, text, &body), .timeout_ms = 20000};
 }
 
-static void expect_all_served(unsigned n, enum bulkhead_kind kind)
+static void expect_all_served(unsigned n)
 {
     for (unsigned i = 0; i < n; i++) {
         say_wait(w, &calls[i]);
         ck_assert_msg(calls[i].err == DKV_OK && strchr(calls[i].text, '!') == NULL, "%s", calls[i].text);
     }
-    ck_assert_uint_eq(bulkhead(kind)->parts, 0);
-    ck_assert_uint_eq(bulkhead(kind)->keys, 0);
+    ck_assert_uint_eq(bulkhead()->parts, 0);
+    ck_assert_uint_eq(bulkhead()->keys, 0);
 }
 
 /* Scans that take all room and wait for a quorum, for an election timeout. */
@@ -69,15 +70,15 @@ static void fill_with_stuck_scans(void)
 {
     cut_off(w, 1, true);
     begin(SCANS, (struct request){.op = OP_SCAN});
-    ck_assert(!list_empty(&bulkhead(BULKHEAD_SCANS)->waiting));
+    ck_assert(!list_empty(&bulkhead()->waiting));
 }
 
 START_TEST(scans_beyond_the_room_wait_whole_and_are_served)
 {
     begin(SCANS, (struct request){.op = OP_SCAN});
-    ck_assert_uint_gt(bulkhead(BULKHEAD_SCANS)->parts, SCANS_ROOM);
-    ck_assert_uint_le(bulkhead(BULKHEAD_SCANS)->parts, SCANS_ROOM * SHARDS);
-    expect_all_served(SCANS, BULKHEAD_SCANS);
+    ck_assert_uint_gt(bulkhead()->parts, SCANS_ROOM);
+    ck_assert_uint_le(bulkhead()->parts, SCANS_ROOM * SHARDS);
+    expect_all_served(SCANS);
 }
 END_TEST
 
@@ -86,7 +87,7 @@ START_TEST(mputs_beyond_the_room_wait_and_are_applied_though_their_client_is_gon
     begin(CALLS, of_two(OP_MPUT));
     ck_assert_uint_eq(w->hosts[1].router->parts, BULKHEAD_PARTS);
     router_abandon(&calls[CALLS - 1].call);
-    expect_all_served(CALLS, BULKHEAD_MPUTS);
+    expect_all_served(CALLS);
 }
 END_TEST
 
@@ -122,6 +123,20 @@ START_TEST(who_finds_no_room_is_told_in_time)
 }
 END_TEST
 
+START_TEST(room_that_comes_too_late_is_not_used)
+{
+    struct request q = of_two(OP_MPUT);
+    struct bulkheads *all = &w->hosts[1].router->bulkheads;
+    begin(BULKHEAD_PARTS / 2, q);
+    all->look_ms = UINT64_MAX; /* room comes before the next look */
+    q.timeout_ms = 1;
+    say(w, 1, &q, &one);
+    ck_assert_int_eq(one.err, DKV_UNAVAILABLE);
+    ck_assert_ptr_nonnull(strstr(one.text, "too many requests of several shards"));
+    ck_assert_uint_eq(all->waiting, 0);
+}
+END_TEST
+
 START_TEST(a_node_that_leaves_answers_those_that_wait)
 {
     fill_with_stuck_scans();
@@ -143,6 +158,7 @@ Suite *bulkhead_suite(void)
     tcase_add_test(t, mputs_beyond_the_room_wait_and_are_applied_though_their_client_is_gone);
     tcase_add_loop_test(t, reads_that_need_no_quorum_pass_those_that_wait_for_one, 0, 2);
     tcase_add_loop_test(t, who_finds_no_room_is_told_in_time, 0, 3);
+    tcase_add_test(t, room_that_comes_too_late_is_not_used);
     tcase_add_test(t, a_node_that_leaves_answers_those_that_wait);
     suite_add_tcase(s, t);
     return s;
