@@ -61,7 +61,7 @@ abuse() { # KB MODE PORT N SECONDS HEX
 
 client=$(client_port n1)
 peer=$(peer_port n1)
-get=940001a367657481a36b6579d940$(printf '6b%.0s' {1..64}) # [0, 1, "get", {"key": "kkk..."}]
+get=940001a367657481a36b6579d940$(rep 64 6b) # [0, 1, "get", {"key": "kkk..."}]
 put=940001a370757482a36b6579a16ba576616c7565               # [0, 1, "put", {"key": "k", "value":
 bin32=${put}c6ffffffff                                     # ... a bin of 2^32 - 1 bytes
 array32=940001a3676574ddffffffff
@@ -77,8 +77,8 @@ abuse $flood_kb flood "$client" 1000000 6 "$get"
 [[ ${ABUSE##*messages=} -lt 1000000 ]] || fail "a million requests were read, and no answer was taken: nothing paused"
 
 # The same in the protocol of Redis; then a megabyte a request, in both.
-resp_get=$(hex '*2\r\n$3\r\nGET\r\n$64\r\n')$(printf '6b%.0s' {1..64})0d0a
-ctl put "$(printf 'k%.0s' {1..64})" "$(printf 'v%.0s' {1..64})" >/dev/null
+resp_get=$(hex '*2\r\n$3\r\nGET\r\n$64\r\n')$(rep 64 6b)0d0a
+ctl put "$(rep 64 k)" "$(rep 64 v)" >/dev/null
 abuse $flood_kb flood "$client" 1000000 4 "$resp_get"
 [[ $ABUSE == *" open=1 "* && ${ABUSE##*messages=} -lt 1000000 ]] || fail "nothing paused a Redis client that does not read"
 head -c $((1 << 20)) /dev/zero | ctl put large - >/dev/null
@@ -89,7 +89,7 @@ done
 
 # Many that do not read: each alone is within its bounds, and all would take 1.6 GB.
 patience=10s
-abuse $crowd_kb hoard "$client" 200 4 "$(for _ in {1..20}; do hex 'GET large\r\n'; done)"
+abuse $crowd_kb hoard "$client" 200 4 "$(rep 20 "$(hex 'GET large\r\n')")"
 expect_logged n1 event=client_evicted
 patience=2s
 
