@@ -1,6 +1,7 @@
 /* bulkhead.c - see bulkhead.h. */
 #include "front/bulkhead.h"
 
+#include "base/deadline.h"
 #include "front/router_internal.h"
 
 #define BULKHEAD_LOOK_MS 50u /* tens of thousands may wait */
@@ -16,9 +17,11 @@ void bulkheads_init(struct bulkheads *all)
 struct bulkhead *bulkhead_of(const struct router_call *call)
 {
     const struct request *q = &call->request;
-    size_t level = q->consistency == READ_LINEARIZABLE ? 0 : q->consistency == READ_SESSION ? 1 : 2;
-    size_t kind = q->op == OP_SCAN ? level : q->op == OP_MGET ? 3 + level : 6;
-    return &call->router->bulkheads.of[kind];
+    struct bulkhead *of = call->router->bulkheads.of;
+    if (q->op == OP_MPUT) {
+        return &of[BULKHEAD_MPUTS];
+    }
+    return &of[(q->op == OP_SCAN ? BULKHEAD_SCANS : BULKHEAD_MGETS) + q->consistency];
 }
 
 static bool bulkhead_has_room(const struct bulkhead *b)
@@ -57,6 +60,8 @@ static void bulkhead_leave(struct router_call *call)
     } else if (bulkhead_is_in_vain(call, router_now(r))) {
         router_fail(call, DKV_UNAVAILABLE, "this node had too many requests of several shards before it");
     } else {
+        uint64_t waited_ms = router_now(r) - call->stage_ms; /* for no shard */
+        call->patience_ms = deadline_earlier(call->patience_ms + waited_ms, call->deadline_ms);
         call->go(call);
     }
 }

@@ -13,6 +13,7 @@
 #define DKV_FRONT_BULKHEAD_H
 
 #include "base/list.h"
+#include "proto/request.h"
 
 #include <stdint.h>
 
@@ -20,7 +21,13 @@
 #define BULKHEAD_PARTS 8192u
 #define BULKHEAD_KEYS  262144u
 
-#define BULKHEAD_KINDS 7u /* scans and mgets of each consistency, and mputs */
+/* Reads have a room for each consistency. */
+enum bulkhead_kind {
+    BULKHEAD_SCANS = 0,
+    BULKHEAD_MGETS = BULKHEAD_SCANS + CONSISTENCIES,
+    BULKHEAD_MPUTS = BULKHEAD_MGETS + CONSISTENCIES,
+    BULKHEAD_KINDS,
+};
 
 struct router;
 struct router_call;

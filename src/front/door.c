@@ -134,6 +134,7 @@ static void conn_count_work(struct conn *c, size_t bytes)
 static void conn_pass_over(struct conn *c)
 {
     c->has_had_turn = true;
+    c->is_passed_over = true;
     list_remove(&c->dirty);
     list_push(&c->door->passed_over, &c->dirty);
 }
@@ -145,6 +146,12 @@ static size_t conn_parse(struct conn *c, struct slice in)
     size_t used = 0;
     c->behind = false;
     while (used < in.len && !door_is_full(c) && !c->broken && !c->door->closing && !c->has_had_turn) {
+        bool is_late = c->door->turn_bytes >= TURN_BYTES_END;
+        if (is_late && c->is_passed_over) {
+            conn_pass_over(c); /* to cut it again in each turn would take longer than the turn's work */
+            break;
+        }
+        c->is_passed_over = false;
         struct slice rest = slice_of(in.data + used, in.len - used);
         size_t len = 0;
         dkv_err err = c->protocol->cut(c, rest, &len);
@@ -155,7 +162,7 @@ static size_t conn_parse(struct conn *c, struct slice in)
             door_bad_input(c, err);
             break;
         }
-        if (c->door->turn_bytes >= TURN_BYTES_END && len < TURN_LONG_BYTES) {
+        if (is_late && len < TURN_LONG_BYTES) {
             conn_pass_over(c);
             break;
         }

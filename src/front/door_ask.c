@@ -6,8 +6,6 @@
  * when there is some; the client is gone: the answer ends here. */
 #include "front/door_internal.h"
 
-#include "front/gather.h"
-
 #define ANSWER_BYTES_SMALL 4096u       /* such answers are taken though there is no room */
 #define ASIDE_BYTES_KEPT   (64u << 10) /* of memory for answers before their turn */
 
@@ -36,12 +34,6 @@ void ask_free(struct ask *ask)
     }
 }
 
-/* An MSET is as much work as its parts. Of MGETs and SCANs a connection has few, for their answers' sake. */
-static uint32_t ask_places(const struct ask *ask)
-{
-    return ask->call.request.op == OP_MPUT && ask->conn->protocol->in_order ? GATHER_PARTS : 1;
-}
-
 static void conn_count_ask(struct ask *ask)
 {
     struct conn *c = ask->conn;
@@ -49,8 +41,7 @@ static void conn_count_ask(struct ask *ask)
     c->inflight++;
     c->inflight_bytes += ask->weight;
     c->parked_bytes += ask->copy.len;
-    ask->places = ask_places(ask);
-    c->door->inflight += ask->places;
+    c->door->inflight += 1 + ask->parts;
 }
 
 /* It is over, and there is room again: parsing may go on. */
@@ -62,7 +53,7 @@ static void conn_drop_ask(struct ask *ask)
     c->inflight_bytes -= ask->weight;
     c->parked_bytes -= ask->copy.len;
     c->waiting_bytes -= ask->waiting.len;
-    c->door->inflight -= ask->places;
+    c->door->inflight -= 1 + ask->parts;
     door_touch(c);
     ask_free(ask);
 }

@@ -39,6 +39,7 @@ struct ask {
     struct router_call call; /* the protocol sets its request */
     struct buf body;         /* for what the protocol has to make for that */
     size_t weight;           /* what counts as in flight; from the protocol: bytes it may take beside copy */
+    uint32_t parts;          /* from the protocol: so many more requests it counts for */
     bool is_brief;           /* from the protocol: the answer is short, whatever the store finds */
     struct slice copy;       /* of the request's bytes */
     struct conn *conn;
@@ -48,7 +49,6 @@ struct ask {
     enum ask_state state;
     uint8_t *room;        /* where copy is */
     size_t size;          /* of its memory */
-    uint32_t places;      /* its part of the door's inflight */
     size_t answer_bytes;  /* sent again: what its answer took */
     struct slice waiting; /* ASK_TOLD: the answer; in copy or in body */
 };
@@ -140,11 +140,12 @@ struct conn {
     uint64_t since_ms;     /* of its beginning */
     uint64_t begun_ms;     /* when the request that begins in in began, or had its last reason to wait */
     bool paused;
-    bool has_had_turn; /* it begins no more requests in this one */
-    bool behind;       /* the request that begins in is whole, and waits for others */
-    bool ended;        /* the client sends nothing more */
-    bool broken;       /* closing: no more requests */
-    bool evicted;      /* closed, for the memory it took */
+    bool has_had_turn;   /* it begins no more requests in this one */
+    bool is_passed_over; /* the request that begins in is whole and short, and waits for a turn */
+    bool behind;         /* the request that begins in is whole, and waits for others */
+    bool ended;          /* the client sends nothing more */
+    bool broken;         /* closing: no more requests */
+    bool evicted;        /* closed, for the memory it took */
 };
 
 /* Memory for a request: size bytes, zero, that begin with an ask, and behind them the copy of its bytes that

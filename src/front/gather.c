@@ -20,7 +20,8 @@ struct part {
 };
 
 struct gather {
-    struct router_call *call; /* the one to answer */
+    struct router_call *call;  /* the one to answer */
+    struct bulkhead *bulkhead; /* where it counts */
     const struct gather_rules *rules;
     void *ctx;
     uint32_t n;
@@ -46,8 +47,7 @@ static void gather_ask(struct gather *g, struct part *part)
     buf_reset(&part->keep);
     g->rules->ask(g->ctx, part->index, &part->call.request, &part->keep);
     g->asked++;
-    g->call->router->parts++;
-    bulkhead_of(g->call)->parts++;
+    g->bulkhead->parts++;
     router_submit(g->call->router, &part->call);
 }
 
@@ -78,10 +78,11 @@ static void gather_finish(struct gather *g)
 {
     struct router_call *call = g->call;
     call->router->gathered_bytes -= g->bytes;
-    bulkhead_of(call)->keys -= g->keys;
+    g->bulkhead->keys -= g->keys;
     bool has_time = router_now(call->router) < call->patience_ms && !call->router->stopped;
     if (g->is_crowded) {
-        router_fail(call, DKV_LIMIT, "too many long answers are being put together at this node");
+        struct slice why = slice_str("too many long answers are being put together at this node");
+        router_answer(call, &(struct reply){.err = DKV_LIMIT, .detail = why, .is_too_long = true});
     } else if (has_time && !call->abandoned && promise_is_too_old(call)) {
         call->promise.made = false;
         router_wait(call);
@@ -135,12 +136,12 @@ static void gather_time(struct gather *g, const struct router_call *part)
 static uint32_t gather_width(const struct gather *g, const struct router_call *part,
                              const struct reply *reply)
 {
-    const struct router *r = part->router;
-    if (reply->value.len > GATHER_LARGE_BYTES || r->parts > GATHER_PARTS_WIDE) {
+    uint32_t parts = g->bulkhead->parts;
+    if (reply->value.len > GATHER_LARGE_BYTES || parts > GATHER_PARTS_WIDE) {
         return g->asked > GATHER_PARTS ? g->asked - 1 : g->asked;
     }
-    bool grows =
-        router_now(r) - part->came_ms >= GATHER_SLOW_MS && r->parts + GATHER_GROWTH <= GATHER_PARTS_WIDE;
+    bool grows = router_now(part->router) - part->came_ms >= GATHER_SLOW_MS &&
+                 parts + GATHER_GROWTH <= GATHER_PARTS_WIDE;
     return grows ? g->asked + GATHER_GROWTH : g->asked;
 }
 
@@ -151,8 +152,7 @@ static void gather_on_part(struct router_call *call, const struct reply *reply)
     uint32_t width = gather_width(g, call, reply);
     gather_time(g, call);
     g->asked--;
-    call->router->parts--;
-    bulkhead_of(g->call)->parts--;
+    g->bulkhead->parts--;
     gather_add(g, call, reply);
     g->is_crowded = g->is_crowded || !gather_make_room(g, reply->value.len);
     if (g->is_crowded || !g->rules->take(g->ctx, part->index, reply)) {
@@ -176,7 +176,8 @@ void gather_start(struct router_call *call, uint32_t n, uint32_t keys, const str
     ensure(n > 0);
     struct gather *g = mem_alloc(sizeof *g);
     if (g != NULL) {
-        *g = (struct gather){.call = call, .rules = rules, .ctx = ctx, .n = n, .keys = keys};
+        *g = (struct gather){
+            .call = call, .bulkhead = bulkhead_of(call), .rules = rules, .ctx = ctx, .n = n, .keys = keys};
         gather_widen(g, GATHER_PARTS);
     }
     if (g == NULL || g->asked == 0) {
@@ -185,7 +186,7 @@ void gather_start(struct router_call *call, uint32_t n, uint32_t keys, const str
         router_fail(call, DKV_NO_MEMORY, NULL);
         return;
     }
-    bulkhead_of(call)->keys += keys;
+    g->bulkhead->keys += keys;
     call->slowest.ms = 0;
     router_enter(call, STAGE_PARTS);
 }

@@ -4,7 +4,7 @@
  * an end by the deadline of the whole. GATHER_PARTS are on their way at once, so what their answers take does
  * not grow with the number of shards, and later ones may be asked for less. But where disks or links are
  * slow, so few would make many shards take many times as long as one: a part that was waited for and brought
- * little is followed by several, as long as all calls of this node have no more than GATHER_PARTS_WIDE on
+ * little is followed by several, as long as all calls of its bulkhead have no more than GATHER_PARTS_WIDE on
  * their way (more would wait for each other). A read whose first parts have become older than it asked for is
  * routed anew, as long as its patience lasts. What all scans and mgets of a node have kept of their answers
  * has a bound, and a long one that finds no room ends as DKV_LIMIT. */

@@ -70,7 +70,7 @@ static bool metrics_is_read(enum op op)
 static void metrics_durations_of(struct page *p, enum proto proto, enum op op, const struct durations *took)
 {
     bool read = metrics_is_read(op);
-    for (unsigned level = 0; level < TALLY_LEVELS; level++) {
+    for (unsigned level = 0; level < CONSISTENCIES; level++) {
         char labels[128];
         if (durations_total(&took[level]) > 0) {
             snprintf(labels, sizeof labels, ",proto=\"%s\",op=\"%s\"%s%s%s", proto_name(proto), op_name(op),

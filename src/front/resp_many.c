@@ -7,6 +7,7 @@
 #include "front/resp_internal.h"
 
 #include "front/admit.h"
+#include "front/gather.h"
 #include "proto/txn.h"
 #include "proto/value.h"
 
@@ -115,6 +116,9 @@ bool resp_many_ask(struct resp_ask *a, const struct resp_out *out)
     a->most = a->many->most;
     a->ask.weight = a->ask.copy.len; /* of the bodies */
     many_next(a);
+    if (a->ask.call.request.op == OP_MPUT) { /* of MGETs a connection has few, for their answers' sake */
+        a->ask.parts = GATHER_PARTS - 1;
+    }
     return true;
 }
 
@@ -125,6 +129,7 @@ struct many_heard {
     struct txn_result all; /* of one key, or of a request that was refused as a whole */
     struct txn_results each;
     bool has_each;
+    bool may_be_fewer; /* DKV_LIMIT means that fewer keys would be answered, not that the node is busy */
 };
 
 static struct many_heard many_hear(const struct resp_ask *a, const struct reply *reply)
@@ -134,6 +139,7 @@ static struct many_heard many_hear(const struct resp_ask *a, const struct reply 
         heard.has_each = txn_results_init(&heard.each, reply->value) == DKV_OK;
         heard.all.err = DKV_MALFORMED;
     }
+    heard.may_be_fewer = heard.has_each || (a->asked > 1 && reply->is_too_long);
     return heard;
 }
 
@@ -167,7 +173,7 @@ static uint32_t many_put_values(struct resp_ask *a, struct many_heard *heard, co
             resp_put_bytes(out, value_unmarked(result.value));
         } else if (result.err == DKV_NOT_FOUND) {
             resp_put_nothing(out);
-        } else if (result.err == DKV_LIMIT && a->asked > 1) {
+        } else if (result.err == DKV_LIMIT && heard->may_be_fewer) {
             return i;
         } else if (a->has_begun) {
             resp_put_refusal(out, OP_MGET,
@@ -178,6 +184,16 @@ static uint32_t many_put_values(struct resp_ask *a, struct many_heard *heard, co
         }
     }
     return a->asked;
+}
+
+/* As many as had room, and twice as many when all had (slow start: Jacobson 1988): so the keys that are asked
+ * in vain are at most in proportion to those that are answered. */
+static uint32_t many_next_most(const struct resp_ask *a, uint32_t answered)
+{
+    if (answered < a->asked) {
+        return answered > 0 ? answered : 1;
+    }
+    return 2 * a->most < a->many->most ? 2 * a->most : a->many->most;
 }
 
 static enum told many_tell_values(struct resp_ask *a, const struct reply *reply, const struct resp_out *out)
@@ -199,7 +215,7 @@ static enum told many_tell_values(struct resp_ask *a, const struct reply *reply,
         return TOLD_ALONE;
     }
     a->has_begun = true;
-    a->most = n == a->asked ? a->many->most : n > 0 ? n : 1;
+    a->most = many_next_most(a, n);
     return many_go_on(a, n);
 }
 

@@ -23,9 +23,10 @@
 
 #define TIMEOUT_MS_DEFAULT 5000u
 #define SILENCE_MS         2000u /* so long a node is waited for at first, however long elections take */
-#define PATIENCE_PART      4u /* of its time at most a write waits before it is sent, and any call for room */
+#define PATIENCE_PART      4u    /* of its time: less than the third after which our clients ask elsewhere */
 #define RETRY_MS           10u
-#define LENGTHY_US         1000u /* for answers that take long, before others have their turn */
+#define LENGTHY_US         1000u  /* for answers that take long, before others have their turn */
+#define PAGES_US_MAX       25000u /* for pages, when others have taken that long */
 
 #define GUEST_BYTES 2048u /* with a request of up to some 1,100 bytes */
 #define GUESTS_KEPT 4096u
@@ -563,12 +564,12 @@ static void router_run(struct router *r, struct link *list)
 
 /* A client may ask for a thousand pages with a few bytes: at least one is made, then as many as there is time
  * for. */
-static void router_run_lengthy(struct router *r, struct link *list)
+static void router_run_lengthy(struct router *r, struct link *list, uint64_t time_us)
 {
     if (list_empty(list)) {
         return; /* and the clock need not be read */
     }
-    uint64_t end_us = node_clock_us(r->config.node) + LENGTHY_US;
+    uint64_t end_us = node_clock_us(r->config.node) + time_us;
     do {
         struct router_call *call = CONTAINER(list_pop(list), struct router_call, link);
         if (r->stopped) {
@@ -579,6 +580,19 @@ static void router_run_lengthy(struct router *r, struct link *list)
             call->go(call);
         }
     } while (!list_empty(list) && (r->stopped || node_clock_us(r->config.node) < end_us));
+}
+
+/* Pages that were left over have as much time as all else has taken since. Else a crowd that is refused and
+ * asks again at once would leave none to the calls that were let in, and no room would come free. */
+static void router_run_pages(struct router *r)
+{
+    uint64_t time_us = LENGTHY_US;
+    if (r->pages_left_us != 0) {
+        uint64_t others_us = node_clock_us(r->config.node) - r->pages_left_us;
+        time_us = others_us < LENGTHY_US ? LENGTHY_US : others_us < PAGES_US_MAX ? others_us : PAGES_US_MAX;
+    }
+    router_run_lengthy(r, &r->pages, time_us);
+    r->pages_left_us = list_empty(&r->pages) ? 0 : node_clock_us(r->config.node);
 }
 
 bool router_turn(struct router *r)
@@ -594,8 +608,8 @@ bool router_turn(struct router *r)
     bulkheads_turn(r);
     list_detach(&r->fresh, &now);
     router_run(r, &now);
-    router_run_lengthy(r, &r->looks); /* does not wait behind what keeps the node busy */
-    router_run_lengthy(r, &r->pages);
+    router_run_lengthy(r, &r->looks, LENGTHY_US); /* does not wait behind what keeps the node busy */
+    router_run_pages(r);
     watches_turn(r);
     info_watch_health(r);
     return router_has_fresh(r);

@@ -34,12 +34,12 @@ struct router {
     struct router_config config;
     struct link fresh;
     struct link waiting;
-    struct link pages;   /* calls that take long to answer, and could be now: reads, */
-    struct link looks;   /* and what is asked of the node itself */
-    struct link surveys; /* those of a status, while too many are under way (status.c) */
-    uint32_t surveyed;   /* rows of the ones under way */
+    struct link pages;      /* calls that take long to answer, and could be now: reads, */
+    struct link looks;      /* and what is asked of the node itself */
+    struct link surveys;    /* those of a status, while too many are under way (status.c) */
+    uint32_t surveyed;      /* rows of the ones under way */
+    uint64_t pages_left_us; /* when their time was last over; 0: all were made */
     uint32_t pending;
-    uint32_t parts;          /* of other calls, among them (gather.h) */
     uint64_t pending_bytes;  /* that the writes among them will take */
     uint32_t pending_locks;  /* new ones among them */
     uint64_t message_bytes;  /* that are kept of them as they came */
@@ -113,7 +113,7 @@ bool router_ask_another(struct router_call *call, unsigned nth, forward_cb cb);
  * of its time after which a client asks elsewhere. */
 uint64_t router_parts_until(const struct router_call *call);
 
-/* Until when a call waits for room at this node: while its client can still ask elsewhere. */
+/* Until when a call can be refused so that a client of ours still has the time to ask elsewhere. */
 uint64_t router_room_until(const struct router_call *call);
 
 /* What another node answered is the answer. */

@@ -14,7 +14,7 @@ void tally_put(struct tally *t, enum proto proto, const struct request *q, const
 {
     ensure(proto < PROTO_COUNT);
     ensure(q->op < OPS_END);
-    ensure(q->consistency < TALLY_LEVELS);
+    ensure(q->consistency < CONSISTENCIES);
     if ((unsigned)reply->err < TALLY_CODES) { /* one that only a newer node knows may be passed on */
         t->answered[proto][q->op][reply->err]++;
     }

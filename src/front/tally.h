@@ -24,16 +24,15 @@ enum bad_input {
 /* "native", "resp", "http". */
 const char *proto_name(enum proto proto);
 
-#define TALLY_CODES  (DKV_CONFIG + 1)
-#define TALLY_LEVELS (READ_SESSION + 1)
+#define TALLY_CODES (DKV_CONFIG + 1)
 
 /* About 70 KB. All zero: nothing has happened. For reading. */
 struct tally {
     uint64_t answered[PROTO_COUNT][OPS_END][TALLY_CODES]; /* by error code */
     struct durations took[PROTO_COUNT][OPS_END]
-                         [TALLY_LEVELS]; /* by what a read was to promise; others at [0] */
-    struct durations staleness;          /* of answers that say how old they may be */
-    uint64_t repeated;                   /* writes that were answered as their first copy was */
+                         [CONSISTENCIES]; /* by what a read was to promise; others at [0] */
+    struct durations staleness;           /* of answers that say how old they may be */
+    uint64_t repeated;                    /* writes that were answered as their first copy was */
     uint64_t bad_input[PROTO_COUNT][BAD_INPUTS];
 };
 

@@ -46,6 +46,7 @@ enum op {
 /* What a read promises. Session: at least as new as its token says; a write's token says what it depends on.
  */
 enum consistency { READ_LINEARIZABLE = 0, READ_STALE = 1, READ_SESSION = 2 };
+#define CONSISTENCIES (READ_SESSION + 1)
 
 /* Identity of a write, for exactly-once. Zero client: none, then nothing else counts. A shard applies no two
  * writes of one client and sequence; it answers the second one with what it answered the first.
@@ -142,6 +143,7 @@ struct reply {
     uint64_t stale_ms;            /* the answer holds all that was answered so long before it was made */
     struct slice token; /* if it was wanted: what was seen by now, encoded; WATCH: the next cursor */
     bool forwarded;     /* another node than the one asked answered */
+    bool is_too_long;   /* within a node, with DKV_LIMIT: a shorter answer would have had room */
 };
 
 /* Bodies are msgpack, written and read with proto/pack.h; their fields are drawn in PROTOCOL.md:

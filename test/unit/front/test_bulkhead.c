@@ -85,9 +85,25 @@ END_TEST
 START_TEST(mputs_beyond_the_room_wait_and_are_applied_though_their_client_is_gone)
 {
     begin(CALLS, of_two(OP_MPUT));
-    ck_assert_uint_eq(w->hosts[1].router->parts, BULKHEAD_PARTS);
+    ck_assert_uint_eq(bulkhead()->parts, BULKHEAD_PARTS);
     router_abandon(&calls[CALLS - 1].call);
     expect_all_served(CALLS);
+}
+END_TEST
+
+START_TEST(each_kind_of_call_has_a_room_of_its_own)
+{
+    struct router_call call = {.router = w->hosts[1].router, .request.op = OP_MPUT};
+    bulkhead_of(&call)->keys++;
+    for (enum consistency level = 0; level < CONSISTENCIES; level++) {
+        call.request = (struct request){.op = OP_SCAN, .consistency = level};
+        bulkhead_of(&call)->keys++;
+        call.request.op = OP_MGET;
+        bulkhead_of(&call)->keys++;
+    }
+    for (size_t kind = 0; kind < BULKHEAD_KINDS; kind++) {
+        ck_assert_uint_eq(call.router->bulkheads.of[kind].keys, 1);
+    }
 }
 END_TEST
 
@@ -156,6 +172,7 @@ Suite *bulkhead_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, scans_beyond_the_room_wait_whole_and_are_served);
     tcase_add_test(t, mputs_beyond_the_room_wait_and_are_applied_though_their_client_is_gone);
+    tcase_add_test(t, each_kind_of_call_has_a_room_of_its_own);
     tcase_add_loop_test(t, reads_that_need_no_quorum_pass_those_that_wait_for_one, 0, 2);
     tcase_add_loop_test(t, who_finds_no_room_is_told_in_time, 0, 3);
     tcase_add_test(t, room_that_comes_too_late_is_not_used);

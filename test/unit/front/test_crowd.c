@@ -79,7 +79,8 @@ START_TEST(pipelines_share_a_turn_and_who_asks_for_little_passes_them)
 }
 END_TEST
 
-START_TEST(a_turn_ends_though_each_asks_once_and_who_had_none_is_first_in_the_next)
+/* More than the work of two turns, though each has only one of them begun. */
+static void arrive_with_three_echoes_each(void)
 {
     struct buf echoes = {0};
     for (unsigned k = 0; k < 3; k++) {
@@ -89,6 +90,11 @@ START_TEST(a_turn_ends_though_each_asks_once_and_who_had_none_is_first_in_the_ne
         arrive(i, buf_text(&echoes), 0);
     }
     buf_fini(&echoes);
+}
+
+START_TEST(a_turn_ends_though_each_asks_once_and_who_had_none_is_first_in_the_next)
+{
+    arrive_with_three_echoes_each();
     ck_assert_uint_eq(conn(CROWD - 1)->out.len, 0);
     door_turn(hall.door);
     door_turn(hall.door);
@@ -97,6 +103,29 @@ START_TEST(a_turn_ends_though_each_asks_once_and_who_had_none_is_first_in_the_ne
     for (unsigned i = 0; i < CROWD; i++) {
         ck_assert_uint_eq(crowd[i].heard.len, 3 * (60000 + strlen("$60000\r\n\r\n")));
     }
+}
+END_TEST
+
+static unsigned cuts;
+
+static dkv_err cut_and_count(struct conn *c, struct slice in, size_t *len)
+{
+    cuts++;
+    return resp_protocol.cut(c, in, len);
+}
+
+START_TEST(a_request_that_is_passed_over_again_is_not_read_again)
+{
+    struct conn *last = crowd[CROWD - 1].at_door->owner;
+    struct protocol counting = resp_protocol;
+    counting.cut = cut_and_count;
+    arrive_with_three_echoes_each();
+    last->protocol = &counting;
+    door_turn(hall.door);
+    ck_assert_uint_eq(cuts, 0);
+    door_turn(hall.door);
+    ck_assert_uint_gt(cuts, 0);
+    last->protocol = &resp_protocol;
 }
 END_TEST
 
@@ -158,6 +187,7 @@ Suite *crowd_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, pipelines_share_a_turn_and_who_asks_for_little_passes_them);
     tcase_add_test(t, a_turn_ends_though_each_asks_once_and_who_had_none_is_first_in_the_next);
+    tcase_add_test(t, a_request_that_is_passed_over_again_is_not_read_again);
     tcase_add_test(t, when_the_turn_is_gone_no_more_is_read_than_counts_for_nothing);
     tcase_add_test(t, answers_that_wait_behind_slow_writes_have_a_bound_together);
     tcase_add_test(t, an_mset_counts_with_its_parts);

@@ -385,7 +385,7 @@ START_TEST(requests_that_widen_share_one_bound)
     enum { CALLS = 4 };
     struct buf body = {0};
     struct world *w = running_slow_and_wide(40, &body);
-    const struct router *r = w->hosts[2].router;
+    const struct bulkhead *b = &w->hosts[2].router->bulkheads.of[BULKHEAD_MPUTS];
     struct said all[CALLS] = {0};
     uint32_t most = 0;
     for (size_t i = 0; i < CALLS; i++) {
@@ -393,11 +393,11 @@ START_TEST(requests_that_widen_share_one_bound)
     }
     for (unsigned ms = 0; ms < 2000; ms++) {
         pass_ms(w, 1);
-        most = r->parts > most ? r->parts : most;
+        most = b->parts > most ? b->parts : most;
     }
     ck_assert_uint_gt(most, (uint64_t)CALLS * GATHER_PARTS);
     ck_assert_uint_le(most, GATHER_PARTS_WIDE);
-    ck_assert_uint_eq(r->parts, 0);
+    ck_assert_uint_eq(b->parts, 0);
     for (size_t i = 0; i < CALLS; i++) {
         ck_assert(all[i].done && all[i].err == DKV_OK);
     }

@@ -1,5 +1,6 @@
 /* test_resp_large.c - Redis clients whose answers are large, or who take them slowly. */
 #include "front/door_internal.h"
+#include "front/router_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/guest.h"
 #include "unit/front/suites.h"
@@ -554,6 +555,63 @@ START_TEST(long_requests_over_their_bound_are_refused_and_short_ones_taken)
 }
 END_TEST
 
+#define LONG_KEYS 1000u
+#define LONG_KEY  "k%040u" /* a command with all of them is a long request */
+
+/* Each has its name for a value. Returns the bytes of the whole answer. */
+static size_t put_long_keys(struct buf *mget)
+{
+    struct buf mset = {0};
+    buf_printf(&mset, "*%u\r\n$4\r\nMSET\r\n", 1 + 2 * LONG_KEYS);
+    buf_printf(mget, "*%u\r\n$4\r\nMGET\r\n", 1 + LONG_KEYS);
+    for (unsigned i = 0; i < LONG_KEYS; i++) {
+        buf_printf(&mset, "$41\r\n" LONG_KEY "\r\n$41\r\n" LONG_KEY "\r\n", i, i);
+        buf_printf(mget, "$41\r\n" LONG_KEY "\r\n", i);
+    }
+    guest_send(&guest, buf_slice(&mset));
+    buf_fini(&mset);
+    ck_assert_str_eq(guest_hear(&guest), "+OK");
+    return strlen("*1000\r\n") + LONG_KEYS * (strlen("$41\r\n\r\n") + 41);
+}
+
+static uint64_t requests_answered(void)
+{
+    uint64_t n = 0;
+    for (size_t code = 0; code < TALLY_CODES; code++) {
+        n += hall.door->router->tally.answered[PROTO_RESP][OP_MGET][code];
+        n += hall.door->router->tally.answered[PROTO_RESP][OP_GET][code];
+    }
+    return n;
+}
+
+START_TEST(an_mget_that_a_busy_node_refuses_is_refused_whole_and_once)
+{
+    struct buf mget = {0};
+    (void)put_long_keys(&mget);
+    hall.door->router->message_bytes = UINT64_MAX / 2;
+    guest_send(&guest, buf_slice(&mget));
+    buf_fini(&mget);
+    ck_assert_str_eq(guest_hear(&guest), "-TRYAGAIN too many requests are waiting at this node");
+    ck_assert_uint_eq(requests_answered(), 1);
+}
+END_TEST
+
+START_TEST(an_mget_without_room_for_long_answers_is_made_of_few_short_ones)
+{
+    struct buf mget = {0};
+    size_t bytes = put_long_keys(&mget);
+    hall.door->router->gathered_bytes = UINT64_MAX / 2;
+    guest_send(&guest, buf_slice(&mget));
+    hall_settle(&hall);
+    ck_assert_uint_eq(guest.heard.len, bytes);
+    size_t values = bytes - strlen("*1000\r\n"); /* the keys, as they were asked */
+    ck_assert_mem_eq(guest.heard.data + bytes - values, mget.data + mget.len - values, values);
+    buf_fini(&mget);
+    ck_assert_uint_gt(requests_answered(), 2);
+    ck_assert_uint_lt(requests_answered(), 50);
+}
+END_TEST
+
 Suite *resp_large_suite(void)
 {
     Suite *s = suite_create("resp_large");
@@ -581,6 +639,8 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, of_too_many_half_sent_requests_the_oldest_are_closed);
     tcase_add_test(t, a_client_that_is_closed_for_its_memory_holds_no_answers_meanwhile);
     tcase_add_test(t, long_requests_over_their_bound_are_refused_and_short_ones_taken);
+    tcase_add_test(t, an_mget_that_a_busy_node_refuses_is_refused_whole_and_once);
+    tcase_add_test(t, an_mget_without_room_for_long_answers_is_made_of_few_short_ones);
     suite_add_tcase(s, t);
     t = tcase_create("elsewhere");
     tcase_set_timeout(t, 60);

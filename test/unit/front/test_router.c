@@ -1,5 +1,6 @@
 /* test_router.c - routing in simulated clusters: leaders, followers, nodes without a replica, lost
  * majorities. */
+#include "front/router_internal.h"
 #include "base/mem.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
@@ -285,6 +286,27 @@ START_TEST(who_asks_for_many_pages_at_once_leaves_others_their_turns)
 }
 END_TEST
 
+START_TEST(pages_that_are_left_over_have_as_much_time_as_others_have_taken)
+{
+    static const struct {
+        uint32_t others_ms;
+        uint32_t pages;
+    } turns[] = {{10, 10}, {0, 1}, {100, 25}, {3, 3}};
+    ask_for_pages(&(struct request){.op = OP_SCAN, .shard = 1, .consistency = READ_STALE});
+    router_turn(paged->hosts[1].router);
+    for (size_t i = 0; i < sizeof turns / sizeof turns[0]; i++) {
+        uint32_t before = pages_made;
+        paged->now_ms += turns[i].others_ms;
+        router_turn(paged->hosts[1].router);
+        ck_assert_uint_eq(pages_made - before, turns[i].pages);
+    }
+    pass_ms(paged, 1000);
+    ck_assert_uint_eq(pages_made, PAGES);
+    ck_assert_uint_eq(paged->hosts[1].router->pages_left_us, 0); /* rest earns nothing */
+    world_free(paged);
+}
+END_TEST
+
 START_TEST(pages_that_wait_for_their_turn_are_refused_when_the_node_stops)
 {
     const struct request page = {.op = OP_SCAN};
@@ -561,6 +583,7 @@ Suite *router_suite(void)
     tcase_add_test(t, a_leader_that_was_cut_off_never_answers_with_an_old_value);
     tcase_add_test(t, pages_of_all_shards_are_in_order_and_miss_nothing);
     tcase_add_loop_test(t, who_asks_for_many_pages_at_once_leaves_others_their_turns, 0, 4);
+    tcase_add_test(t, pages_that_are_left_over_have_as_much_time_as_others_have_taken);
     tcase_add_test(t, pages_that_wait_for_their_turn_are_refused_when_the_node_stops);
     tcase_add_test(t, a_lost_data_directory_under_an_old_name_is_refused);
     tcase_add_test(t, a_node_that_never_ran_may_join_late);

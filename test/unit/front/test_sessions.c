@@ -1,4 +1,5 @@
 /* test_sessions.c - reads with a token in simulated clusters, in which replicas lag. */
+#include "front/router_internal.h"
 #include "proto/token.h"
 #include "proto/txn.h"
 #include "unit/front/ask.h"
@@ -305,16 +306,23 @@ START_TEST(a_page_of_all_shards_is_as_old_as_its_oldest_part)
 }
 END_TEST
 
-START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
+/* Of five nodes with two shards. */
+static uint32_t node_with_the_first_shard_alone(const struct world *w)
 {
-    struct world *w = running(5, 2);
     const struct map_shard *first = map_shard(w->map, 1);
     const struct map_shard *second = map_shard(w->map, 2);
-    uint32_t node = 0; /* has a replica of the first shard alone */
+    uint32_t node = 0;
     for (uint32_t i = 1; i <= 5; i++) {
         node = map_replica_on(first, i) != NULL && map_replica_on(second, i) == NULL ? i : node;
     }
     ck_assert_uint_ne(node, 0);
+    return node;
+}
+
+START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
+{
+    struct world *w = running(5, 2);
+    uint32_t node = node_with_the_first_shard_alone(w);
     enum { UNBOUNDED, BOUNDED, TOO_SLOW }; /* the last has no patience left to read anew */
     for (int how = UNBOUNDED; how <= TOO_SLOW; how++) {
         struct request any = page(READ_STALE);
@@ -337,6 +345,33 @@ START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
         ck_assert(how != BOUNDED || (late.reply.has_bound && late.reply.stale_ms <= 100));
         ck_assert(how != TOO_SLOW || strstr(late.detail, "grew too old") != NULL);
     }
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_page_that_has_waited_for_room_is_read_anew_when_it_grows_too_old)
+{
+    struct world *w = running(5, 2);
+    uint32_t node = node_with_the_first_shard_alone(w);
+    struct bulkhead *room = &w->hosts[node].router->bulkheads.of[BULKHEAD_SCANS + READ_STALE];
+    struct request any = page(READ_STALE);
+    struct asked late;
+    struct asked a;
+    any.max_stale_ms = 100;
+    any.timeout_ms = 20 * WORLD_ELECTION_MS;
+    room->keys += BULKHEAD_KEYS;
+    ask_begin(w, node, any, &late);
+    pass_ms(w, WORLD_ELECTION_MS);
+    any.shard = 1;
+    ask(w, node, &any, &a); /* now it has an age to tell */
+    for (uint32_t i = 1; i <= 5; i++) {
+        w->hosts[i].pause_until = i == node ? 0 : w->now_ms + 150;
+    }
+    room->keys -= BULKHEAD_KEYS;
+    router_turn(w->hosts[node].router);
+    pass_ms(w, 1000);
+    ck_assert_msg(late.done && late.reply.err == DKV_OK, "%s", late.detail);
+    ck_assert_uint_le(late.reply.stale_ms, 100);
     world_free(w);
 }
 END_TEST
@@ -725,6 +760,7 @@ Suite *sessions_suite(void)
     tcase_add_test(t, a_scan_in_a_session_misses_nothing_that_was_seen);
     tcase_add_test(t, a_page_of_all_shards_is_as_old_as_its_oldest_part);
     tcase_add_test(t, a_page_grows_older_while_its_last_shard_is_waited_for);
+    tcase_add_test(t, a_page_that_has_waited_for_room_is_read_anew_when_it_grows_too_old);
     tcase_add_loop_test(t, a_bound_of_age_means_nothing_to_a_scan_that_is_not_stale, 0, 2);
     tcase_add_test(t, what_the_first_shard_answered_is_not_young_any_more_when_the_last_one_has);
     tcase_add_test(t, several_keys_at_once_are_read_in_the_session_too);
