@@ -81,8 +81,7 @@ static void gather_finish(struct gather *g)
     g->bulkhead->keys -= g->keys;
     bool has_time = router_now(call->router) < call->patience_ms && !call->router->stopped;
     if (g->is_crowded) {
-        struct slice why = slice_str("too many long answers are being put together at this node");
-        router_answer(call, &(struct reply){.err = DKV_LIMIT, .detail = why, .is_too_long = true});
+        router_fail(call, DKV_LIMIT, "too many long answers are being put together at this node");
     } else if (has_time && !call->abandoned && promise_is_too_old(call)) {
         call->promise.made = false;
         router_wait(call);

@@ -7,8 +7,8 @@
  *
  * Bounds: MGET_KEYS_MAX keys of an mget, TXN_OPS_MAX of an mput, TXN_BYTES_MAX a body. Values of an answer
  * take no more than SCAN_BYTES_MAX and one value; a key that had no room any more is DKV_LIMIT, and is there
- * for the asking. Of a key that an mput names twice the last word counts: it is carried out in the order
- * given. */
+ * for the asking (one whose part a busy node refused is DKV_UNAVAILABLE). Of a key that an mput names twice
+ * the last word counts: it is carried out in the order given. */
 #ifndef DKV_FRONT_MANY_H
 #define DKV_FRONT_MANY_H
 

@@ -129,7 +129,6 @@ struct many_heard {
     struct txn_result all; /* of one key, or of a request that was refused as a whole */
     struct txn_results each;
     bool has_each;
-    bool may_be_fewer; /* DKV_LIMIT means that fewer keys would be answered, not that the node is busy */
 };
 
 static struct many_heard many_hear(const struct resp_ask *a, const struct reply *reply)
@@ -139,7 +138,6 @@ static struct many_heard many_hear(const struct resp_ask *a, const struct reply 
         heard.has_each = txn_results_init(&heard.each, reply->value) == DKV_OK;
         heard.all.err = DKV_MALFORMED;
     }
-    heard.may_be_fewer = heard.has_each || (a->asked > 1 && reply->is_too_long);
     return heard;
 }
 
@@ -163,7 +161,8 @@ static enum told many_go_on(struct resp_ask *a, uint32_t keys)
 }
 
 /* As much as there is of the keys asked; returns how many. *err: what ended it, unless it is only for want of
- * room. */
+ * room. A command that a busy node refuses is not cut for that, or the keys of a shard would be of several
+ * moments; one that is cut already goes on with fewer keys. */
 static uint32_t many_put_values(struct resp_ask *a, struct many_heard *heard, const struct resp_out *out,
                                 dkv_err *err)
 {
@@ -173,7 +172,7 @@ static uint32_t many_put_values(struct resp_ask *a, struct many_heard *heard, co
             resp_put_bytes(out, value_unmarked(result.value));
         } else if (result.err == DKV_NOT_FOUND) {
             resp_put_nothing(out);
-        } else if (result.err == DKV_LIMIT && heard->may_be_fewer) {
+        } else if (result.err == DKV_LIMIT && a->asked > 1 && (heard->has_each || a->has_begun)) {
             return i;
         } else if (a->has_begun) {
             resp_put_refusal(out, OP_MGET,

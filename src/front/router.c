@@ -26,7 +26,8 @@
 #define PATIENCE_PART      4u    /* of its time: less than the third after which our clients ask elsewhere */
 #define RETRY_MS           10u
 #define LENGTHY_US         1000u  /* for answers that take long, before others have their turn */
-#define PAGES_US_MAX       25000u /* for pages, when others have taken that long */
+#define PAGES_US_MAX       25000u /* for pages, when others have taken that long; */
+#define PAGES_PART         8u     /* and no more of an election timeout */
 
 #define GUEST_BYTES 2048u /* with a request of up to some 1,100 bytes */
 #define GUESTS_KEPT 4096u
@@ -586,12 +587,13 @@ static void router_run_lengthy(struct router *r, struct link *list, uint64_t tim
  * asks again at once would leave none to the calls that were let in, and no room would come free. */
 static void router_run_pages(struct router *r)
 {
-    uint64_t time_us = LENGTHY_US;
-    if (r->pages_left_us != 0) {
-        uint64_t others_us = node_clock_us(r->config.node) - r->pages_left_us;
-        time_us = others_us < LENGTHY_US ? LENGTHY_US : others_us < PAGES_US_MAX ? others_us : PAGES_US_MAX;
+    if (list_empty(&r->pages)) {
+        return;
     }
-    router_run_lengthy(r, &r->pages, time_us);
+    uint64_t others_us = r->pages_left_us == 0 ? 0 : node_clock_us(r->config.node) - r->pages_left_us;
+    uint64_t most_us = deadline_earlier(PAGES_US_MAX, r->config.election_ms * 1000 / PAGES_PART);
+    router_run_lengthy(r, &r->pages,
+                       others_us < LENGTHY_US ? LENGTHY_US : deadline_earlier(others_us, most_us));
     r->pages_left_us = list_empty(&r->pages) ? 0 : node_clock_us(r->config.node);
 }
 

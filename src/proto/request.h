@@ -143,7 +143,6 @@ struct reply {
     uint64_t stale_ms;            /* the answer holds all that was answered so long before it was made */
     struct slice token; /* if it was wanted: what was seen by now, encoded; WATCH: the next cursor */
     bool forwarded;     /* another node than the one asked answered */
-    bool is_too_long;   /* within a node, with DKV_LIMIT: a shorter answer would have had room */
 };
 
 /* Bodies are msgpack, written and read with proto/pack.h; their fields are drawn in PROTOCOL.md:

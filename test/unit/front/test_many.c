@@ -386,6 +386,7 @@ START_TEST(requests_that_widen_share_one_bound)
     struct buf body = {0};
     struct world *w = running_slow_and_wide(40, &body);
     const struct bulkhead *b = &w->hosts[2].router->bulkheads.of[BULKHEAD_MPUTS];
+    w->hosts[2].router->bulkheads.of[BULKHEAD_SCANS].parts = GATHER_PARTS_WIDE; /* another kind: no matter */
     struct said all[CALLS] = {0};
     uint32_t most = 0;
     for (size_t i = 0; i < CALLS; i++) {
@@ -586,6 +587,21 @@ START_TEST(of_more_long_answers_than_there_is_room_for_some_are_made_and_short_o
 }
 END_TEST
 
+START_TEST(keys_whose_part_is_refused_are_not_told_to_be_too_long)
+{
+    struct world *w = running(1, 2);
+    struct said s = {0};
+    char key[2][16];
+    char keys[40];
+    (void)snprintf(keys, sizeof keys, "%s %s", key_in(w, 1, key[0]), key_in(w, 2, key[1]));
+    w->hosts[1].router->pending += NODE_PENDING_MAX - 2; /* the whole and one part have a place */
+    ck_assert_str_eq(mget(w, 1, keys, READ_STALE, &s), "then !30 !10");
+    w->hosts[1].router->pending -= NODE_PENDING_MAX - 2;
+    said_fini(&s);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(without_any_room_short_answers_are_made_and_mputs_are_done)
 {
     struct world *w = running_large(3, 8);
@@ -622,6 +638,7 @@ Suite *many_suite(void)
     tcase_add_test(t, requests_that_widen_share_one_bound);
     tcase_add_loop_test(t, of_more_long_answers_than_there_is_room_for_some_are_made_and_short_ones_too, 0,
                         2);
+    tcase_add_test(t, keys_whose_part_is_refused_are_not_told_to_be_too_long);
     tcase_add_test(t, without_any_room_short_answers_are_made_and_mputs_are_done);
     tcase_add_test(t, a_node_that_leaves_answers_for_parts_that_never_went_out);
     tcase_add_loop_test(t, values_beyond_an_answers_room_are_there_for_the_asking, 0, 2);

@@ -555,7 +555,7 @@ START_TEST(long_requests_over_their_bound_are_refused_and_short_ones_taken)
 }
 END_TEST
 
-#define LONG_KEYS 1000u
+#define LONG_KEYS (3 * MGET_KEYS_MAX)
 #define LONG_KEY  "k%040u" /* a command with all of them is a long request */
 
 /* Each has its name for a value. Returns the bytes of the whole answer. */
@@ -571,7 +571,7 @@ static size_t put_long_keys(struct buf *mget)
     guest_send(&guest, buf_slice(&mset));
     buf_fini(&mset);
     ck_assert_str_eq(guest_hear(&guest), "+OK");
-    return strlen("*1000\r\n") + LONG_KEYS * (strlen("$41\r\n\r\n") + 41);
+    return strlen("*3000\r\n") + LONG_KEYS * (strlen("$41\r\n\r\n") + 41);
 }
 
 static uint64_t requests_answered(void)
@@ -588,27 +588,34 @@ START_TEST(an_mget_that_a_busy_node_refuses_is_refused_whole_and_once)
 {
     struct buf mget = {0};
     (void)put_long_keys(&mget);
-    hall.door->router->message_bytes = UINT64_MAX / 2;
+    struct router *r = hall.door->router;
+    *(_i == 0 ? &r->message_bytes : &r->gathered_bytes) = UINT64_MAX / 2;
     guest_send(&guest, buf_slice(&mget));
     buf_fini(&mget);
-    ck_assert_str_eq(guest_hear(&guest), "-TRYAGAIN too many requests are waiting at this node");
+    ck_assert_str_eq(guest_hear(&guest),
+                     _i == 0 ? "-TRYAGAIN too many requests are waiting at this node"
+                             : "-TRYAGAIN too many long answers are being put together at this node");
     ck_assert_uint_eq(requests_answered(), 1);
 }
 END_TEST
 
-START_TEST(an_mget_without_room_for_long_answers_is_made_of_few_short_ones)
+START_TEST(an_mget_that_is_cut_already_goes_on_in_few_short_requests)
 {
     struct buf mget = {0};
     size_t bytes = put_long_keys(&mget);
+    guest.at_door->events->on_data(guest.at_door, buf_slice(&mget));
+    while (requests_answered() == 0) {
+        (void)router_turn(hall.door->router);
+        node_turn(router_node(hall.door->router));
+    }
     hall.door->router->gathered_bytes = UINT64_MAX / 2;
-    guest_send(&guest, buf_slice(&mget));
     hall_settle(&hall);
     ck_assert_uint_eq(guest.heard.len, bytes);
-    size_t values = bytes - strlen("*1000\r\n"); /* the keys, as they were asked */
+    size_t values = bytes - strlen("*3000\r\n"); /* the keys, as they were asked */
     ck_assert_mem_eq(guest.heard.data + bytes - values, mget.data + mget.len - values, values);
     buf_fini(&mget);
-    ck_assert_uint_gt(requests_answered(), 2);
-    ck_assert_uint_lt(requests_answered(), 50);
+    ck_assert_uint_gt(requests_answered(), 3);
+    ck_assert_uint_lt(requests_answered(), 100);
 }
 END_TEST
 
@@ -639,8 +646,8 @@ Suite *resp_large_suite(void)
     tcase_add_test(t, of_too_many_half_sent_requests_the_oldest_are_closed);
     tcase_add_test(t, a_client_that_is_closed_for_its_memory_holds_no_answers_meanwhile);
     tcase_add_test(t, long_requests_over_their_bound_are_refused_and_short_ones_taken);
-    tcase_add_test(t, an_mget_that_a_busy_node_refuses_is_refused_whole_and_once);
-    tcase_add_test(t, an_mget_without_room_for_long_answers_is_made_of_few_short_ones);
+    tcase_add_loop_test(t, an_mget_that_a_busy_node_refuses_is_refused_whole_and_once, 0, 2);
+    tcase_add_test(t, an_mget_that_is_cut_already_goes_on_in_few_short_requests);
     suite_add_tcase(s, t);
     t = tcase_create("elsewhere");
     tcase_set_timeout(t, 60);

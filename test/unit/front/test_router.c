@@ -289,13 +289,15 @@ END_TEST
 START_TEST(pages_that_are_left_over_have_as_much_time_as_others_have_taken)
 {
     static const struct {
+        uint32_t election_ms;
         uint32_t others_ms;
         uint32_t pages;
-    } turns[] = {{10, 10}, {0, 1}, {100, 25}, {3, 3}};
+    } turns[] = {{1000, 10, 10}, {1000, 0, 1}, {1000, 100, 25}, {40, 100, 5}};
     ask_for_pages(&(struct request){.op = OP_SCAN, .shard = 1, .consistency = READ_STALE});
     router_turn(paged->hosts[1].router);
     for (size_t i = 0; i < sizeof turns / sizeof turns[0]; i++) {
         uint32_t before = pages_made;
+        paged->hosts[1].router->config.election_ms = turns[i].election_ms;
         paged->now_ms += turns[i].others_ms;
         router_turn(paged->hosts[1].router);
         ck_assert_uint_eq(pages_made - before, turns[i].pages);
