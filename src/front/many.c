@@ -148,8 +148,8 @@ static dkv_err many_take_results(struct many *m, const struct many_part *p, stru
 
 static void many_fail_part(struct many *m, const struct many_part *p, dkv_err err, struct slice detail)
 {
-    bool is_busy =
-        err == DKV_LIMIT && m->call->request.op == OP_MGET; /* of a key that would mean: too long */
+    /* Said of a key of an mget, DKV_LIMIT would mean that the answer had no room for its value. */
+    bool is_busy = err == DKV_LIMIT && m->call->request.op == OP_MGET;
     for (uint32_t k = p->begin; k < p->end; k++) {
         m->keys[k].result = (struct txn_result){.err = is_busy ? DKV_UNAVAILABLE : err};
         m->keys[k].value_bytes = 0;

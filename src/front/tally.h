@@ -29,10 +29,10 @@ const char *proto_name(enum proto proto);
 /* About 70 KB. All zero: nothing has happened. For reading. */
 struct tally {
     uint64_t answered[PROTO_COUNT][OPS_END][TALLY_CODES]; /* by error code */
-    struct durations took[PROTO_COUNT][OPS_END]
-                         [CONSISTENCIES]; /* by what a read was to promise; others at [0] */
-    struct durations staleness;           /* of answers that say how old they may be */
-    uint64_t repeated;                    /* writes that were answered as their first copy was */
+    /* By what a read was to promise; others at [0]. */
+    struct durations took[PROTO_COUNT][OPS_END][CONSISTENCIES];
+    struct durations staleness; /* of answers that say how old they may be */
+    uint64_t repeated;          /* writes that were answered as their first copy was */
     uint64_t bad_input[PROTO_COUNT][BAD_INPUTS];
 };
 
