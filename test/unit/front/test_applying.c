@@ -231,6 +231,25 @@ START_TEST(a_node_that_comes_back_is_not_well_while_its_shards_together_lack_man
 }
 END_TEST
 
+/* Between two pauses it has applied all of its log, and would lead with the rest still to come. */
+START_TEST(a_node_does_not_claim_its_shard_while_it_owes_entries)
+{
+    begin(3);
+    uint32_t own = map_shard(w->map, 1)->replicas[0].node;
+    world_kill(w, own, false);
+    pass_ms(w, 5 * WORLD_ELECTION_MS);
+    world_start(w, own);
+    pass_ms(w, BALANCE_SETTLE_MS / 2);
+    struct seat *seat = node_seat(w->hosts[own].node, 1);
+    seat->owed = status(own)->commit + APPLY_BEHIND_ENTRIES;
+    pass_ms(w, 2 * BALANCE_SETTLE_MS);
+    ck_assert_uint_ne(world_leader(w, 1), own);
+    seat->owed = 0;
+    pass_ms(w, BALANCE_SETTLE_MS);
+    ck_assert_uint_eq(world_leader(w, 1), own);
+}
+END_TEST
+
 static void answer_very_slowly(struct router_call *call, const struct reply *reply)
 {
     w->hosts[1].clock_ms += WORLD_ELECTION_MS / 50;
@@ -318,6 +337,7 @@ Suite *applying_suite(void)
     tcase_add_loop_test(t, a_replica_that_has_paused_shows_no_old_state_to_who_wants_the_latest, 0, 2);
     tcase_add_test(t, the_log_of_a_slow_follower_falls_behind_with_its_state);
     tcase_add_test(t, a_node_that_comes_back_is_not_well_while_its_shards_together_lack_many);
+    tcase_add_test(t, a_node_does_not_claim_its_shard_while_it_owes_entries);
     tcase_add_test(t, a_leader_that_is_busy_says_so_and_keeps_its_reads);
     tcase_add_test(t, a_node_starts_as_far_as_it_was);
     tcase_add_test(t, gets_whose_tokens_name_many_shards_take_turns);

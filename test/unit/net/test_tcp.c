@@ -210,6 +210,41 @@ START_TEST(ten_megabytes_come_back_through_backpressure)
 }
 END_TEST
 
+#define APPETITE 1000u
+
+static size_t end_appetite(struct stream *s)
+{
+    (void)s;
+    return APPETITE;
+}
+
+static void end_on_little(struct stream *s, struct slice bytes)
+{
+    ck_assert_uint_le(bytes.len, APPETITE);
+    end_on_data(s, bytes);
+    if (server.got == CHUNK) {
+        net_stop(net);
+    }
+}
+
+static void begin_feeding_one_who_wants_little(void)
+{
+    static const struct stream_events events = {
+        .on_data = end_on_little, .appetite = end_appetite, .on_close = end_on_close};
+    server.stream->events = &events;
+    client.to_send = CHUNK;
+    end_send_more(&client);
+}
+
+START_TEST(no_more_is_read_at_once_than_the_owner_wants)
+{
+    on_both = begin_feeding_one_who_wants_little;
+    connect_both();
+    net_run(net);
+    ck_assert_uint_eq(server.got, CHUNK);
+}
+END_TEST
+
 static void begin_flood_of_the_deaf(void)
 {
     server.stream->ops->pause(server.stream, true);
@@ -457,6 +492,7 @@ Suite *tcp_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_set_timeout(t, 30);
     tcase_add_test(t, ten_megabytes_come_back_through_backpressure);
+    tcase_add_test(t, no_more_is_read_at_once_than_the_owner_wants);
     tcase_add_test(t, a_paused_stream_hears_nothing_until_it_is_resumed);
     tcase_add_test(t, a_dialed_stream_breaks_when_the_other_end_takes_nothing);
     tcase_add_loop_test(t, what_was_written_before_a_lingering_close_arrives, 0, 2);
