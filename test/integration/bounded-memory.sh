@@ -61,7 +61,7 @@ abuse() { # KB MODE PORT N SECONDS HEX
 
 client=$(client_port n1)
 peer=$(peer_port n1)
-get=940001a367657481a36b6579d940$(rep 64 6b) # [0, 1, "get", {"key": "kkk..."}]
+get=940001a367657481a36b6579d940$(rep 64 6b)               # [0, 1, "get", {"key": "kkk..."}]
 put=940001a370757482a36b6579a16ba576616c7565               # [0, 1, "put", {"key": "k", "value":
 bin32=${put}c6ffffffff                                     # ... a bin of 2^32 - 1 bytes
 array32=940001a3676574ddffffffff

@@ -1,7 +1,7 @@
 /* test_router.c - routing in simulated clusters: leaders, followers, nodes without a replica, lost
  * majorities. */
-#include "front/router_internal.h"
 #include "base/mem.h"
+#include "front/router_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 

@@ -306,6 +306,13 @@ START_TEST(a_page_of_all_shards_is_as_old_as_its_oldest_part)
 }
 END_TEST
 
+static void freeze_all_but(struct world *w, uint32_t node, uint64_t ms)
+{
+    for (uint32_t i = 1; i <= w->map->node_count; i++) {
+        w->hosts[i].pause_until = i == node ? 0 : w->now_ms + ms;
+    }
+}
+
 /* Of five nodes with two shards. */
 static uint32_t node_with_the_first_shard_alone(const struct world *w)
 {
@@ -330,9 +337,7 @@ START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
         any.max_stale_ms = 100;
         ask(w, node, &any, &a); /* now all have an age to tell */
         any.max_stale_ms = how == UNBOUNDED ? 0 : 100;
-        for (uint32_t i = 1; i <= 5; i++) {
-            w->hosts[i].pause_until = i == node ? 0 : w->now_ms + 150;
-        }
+        freeze_all_but(w, node, 150);
         struct asked late = {.call = {.request = any, .cb = asked_done}};
         router_submit(w->hosts[node].router, &late.call);
         pass_ms(w, 100);
@@ -364,9 +369,7 @@ START_TEST(a_page_that_has_waited_for_room_is_read_anew_when_it_grows_too_old)
     pass_ms(w, WORLD_ELECTION_MS);
     any.shard = 1;
     ask(w, node, &any, &a); /* now it has an age to tell */
-    for (uint32_t i = 1; i <= 5; i++) {
-        w->hosts[i].pause_until = i == node ? 0 : w->now_ms + 150;
-    }
+    freeze_all_but(w, node, 150);
     room->keys -= BULKHEAD_KEYS;
     router_turn(w->hosts[node].router);
     pass_ms(w, 1000);
@@ -397,9 +400,7 @@ START_TEST(what_the_first_shard_answered_is_not_young_any_more_when_the_last_one
     any.max_stale_ms = 150;
     ask(r.w, node, &sure, &r.a);
     pass_ms(r.w, 95);
-    for (uint32_t i = 1; i <= 3; i++) { /* shard 1 may answer now, shard 2 has to be asked for first */
-        r.w->hosts[i].pause_until = i == node ? 0 : r.w->now_ms + 80;
-    }
+    freeze_all_but(r.w, node, 80); /* shard 1 may answer now, shard 2 has to be asked for first */
     uint64_t begun = r.w->now_ms;
     ask(r.w, node, &any, &r.a);
     ck_assert_msg(r.a.reply.err == DKV_OK, "%s", r.a.detail);
