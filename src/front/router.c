@@ -503,8 +503,8 @@ void router_submit(struct router *r, struct router_call *call)
 uint64_t router_parts_until(const struct router_call *call)
 {
     uint64_t now = router_now(call->router);
-    uint64_t quarter = call->deadline_ms > now ? (call->deadline_ms - now) / 4 : 0;
-    return now + (quarter < PARTS_WAIT_MS ? quarter : PARTS_WAIT_MS);
+    uint64_t most = call->deadline_ms > now ? (call->deadline_ms - now) / PATIENCE_PART : 0;
+    return now + (most < PARTS_WAIT_MS ? most : PARTS_WAIT_MS);
 }
 
 uint64_t router_room_until(const struct router_call *call)
@@ -567,9 +567,7 @@ static void router_run(struct router *r, struct link *list)
  * for. */
 static void router_run_lengthy(struct router *r, struct link *list, uint64_t time_us)
 {
-    if (list_empty(list)) {
-        return; /* and the clock need not be read */
-    }
+    ensure(!list_empty(list));
     uint64_t end_us = node_clock_us(r->config.node) + time_us;
     do {
         struct router_call *call = CONTAINER(list_pop(list), struct router_call, link);
@@ -585,16 +583,15 @@ static void router_run_lengthy(struct router *r, struct link *list, uint64_t tim
 
 /* Pages that were left over have as much time as all else has taken since. Else a crowd that is refused and
  * asks again at once would leave none to the calls that were let in, and no room would come free. */
-static void router_run_pages(struct router *r)
+static uint64_t router_pages_us(const struct router *r)
 {
-    if (list_empty(&r->pages)) {
-        return;
-    }
     uint64_t others_us = r->pages_left_us == 0 ? 0 : node_clock_us(r->config.node) - r->pages_left_us;
-    uint64_t most_us = deadline_earlier(PAGES_US_MAX, r->config.election_ms * 1000 / PAGES_PART);
-    router_run_lengthy(r, &r->pages,
-                       others_us < LENGTHY_US ? LENGTHY_US : deadline_earlier(others_us, most_us));
-    r->pages_left_us = list_empty(&r->pages) ? 0 : node_clock_us(r->config.node);
+    uint64_t part_us = r->config.election_ms * 1000 / PAGES_PART;
+    uint64_t most_us = part_us < PAGES_US_MAX ? part_us : PAGES_US_MAX;
+    if (others_us < LENGTHY_US) {
+        return LENGTHY_US;
+    }
+    return others_us < most_us ? others_us : most_us;
 }
 
 bool router_turn(struct router *r)
@@ -610,8 +607,13 @@ bool router_turn(struct router *r)
     bulkheads_turn(r);
     list_detach(&r->fresh, &now);
     router_run(r, &now);
-    router_run_lengthy(r, &r->looks, LENGTHY_US); /* does not wait behind what keeps the node busy */
-    router_run_pages(r);
+    if (!list_empty(&r->looks)) { /* they do not wait behind what keeps the node busy */
+        router_run_lengthy(r, &r->looks, LENGTHY_US);
+    }
+    if (!list_empty(&r->pages)) {
+        router_run_lengthy(r, &r->pages, router_pages_us(r));
+        r->pages_left_us = list_empty(&r->pages) ? 0 : node_clock_us(r->config.node);
+    }
     watches_turn(r);
     info_watch_health(r);
     return router_has_fresh(r);

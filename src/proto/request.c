@@ -59,7 +59,7 @@ const char *consistency_name(enum consistency level)
 
 bool consistency_parse(struct slice name, enum consistency *out)
 {
-    for (enum consistency level = READ_LINEARIZABLE; level <= READ_SESSION; level++) {
+    for (enum consistency level = READ_LINEARIZABLE; level < CONSISTENCIES; level++) {
         if (slice_eq(name, slice_str(consistency_names[level]))) {
             *out = level;
             return true;
