@@ -89,10 +89,9 @@ static void health_ask_members(struct ctl *ctl, struct health *h, struct pack_do
 
 static bool health_has_answered(const struct status_view *s, struct slice name)
 {
-    struct slice node;
-    struct slice disk;
-    for (uint32_t i = 0; status_view_disk(s, i, &node, &disk); i++) {
-        if (slice_eq(node, name)) {
+    struct status_node node;
+    for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
+        if (slice_eq(node.name, name)) {
             return true;
         }
     }
@@ -147,14 +146,36 @@ static bool health_ask_shard(struct health *h, const struct shard_view *v)
 
 static void health_check_disks(struct health *h, const struct status_view *s)
 {
-    struct slice node;
-    struct slice disk;
-    for (uint32_t i = 0; status_view_disk(s, i, &node, &disk); i++) {
-        if (!slice_eq(node, buf_slice(&h->node)) && !slice_eq(disk, slice_str("well"))) {
-            health_refuse_node(h, node,
-                               slice_eq(disk, slice_str("full")) ? " has a full disk" : " has a slow disk");
+    struct status_node node;
+    for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
+        if (!slice_eq(node.name, buf_slice(&h->node)) && !slice_eq(node.disk, slice_str("well"))) {
+            bool is_full = slice_eq(node.disk, slice_str("full"));
+            health_refuse_node(h, node.name, is_full ? " has a full disk" : " has a slow disk");
         }
     }
+}
+
+/* What dkvd demands of its own two settings has to hold between any two nodes, or one deposes the other again
+ * and again. The worst pair is told. */
+static void health_check_timings(struct health *h, const struct status_view *s)
+{
+    struct status_node node;
+    struct status_node slow = {.heartbeat_ms = 0};
+    struct status_node hasty = {.election_ms = UINT64_MAX};
+    for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
+        slow = node.heartbeat_ms > slow.heartbeat_ms ? node : slow;
+        hasty = node.election_ms < hasty.election_ms ? node : hasty;
+    }
+    if (hasty.election_ms > ELECTION_HEARTBEATS * slow.heartbeat_ms) {
+        return;
+    }
+    struct buf what = {0};
+    buf_printf(&what, " has an --election-timeout of %" PRIu64 "ms, too short for the --heartbeat of ",
+               hasty.election_ms);
+    buf_put(&what, slow.name);
+    buf_printf(&what, ", %" PRIu64 "ms", slow.heartbeat_ms);
+    health_refuse_node(h, hasty.name, buf_text(&what));
+    buf_fini(&what);
 }
 
 static void health_ask_shards(struct ctl *ctl, struct health *h, struct slice up)
@@ -167,9 +188,10 @@ static void health_ask_shards(struct ctl *ctl, struct health *h, struct slice up
         status_view_fini(&s);
         return;
     }
-    if (s.disks != NULL) { /* else an older node, which does not say who answered */
+    if (s.nodes != NULL) { /* else an older node, which does not say who answered */
         health_check_answers(h, &s, up);
         health_check_disks(h, &s); /* the asked one's was told with the rest of its health */
+        health_check_timings(h, &s);
     }
     bool ok = true; /* one shard is enough: status tells of all */
     for (uint32_t i = 0; i < s.count && ok; i++) {

@@ -13,14 +13,13 @@
 /* Behind the table: it is about nodes, and mostly there is nothing to say. */
 static void status_print_disks(const struct status_view *s)
 {
-    struct slice node;
-    struct slice disk;
-    for (uint32_t i = 0; status_view_disk(s, i, &node, &disk); i++) {
-        if (!slice_eq(disk, slice_str("well"))) {
+    struct status_node node;
+    for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
+        if (!slice_eq(node.disk, slice_str("well"))) {
             out_printf("the disk of node ");
-            out_bytes(node);
+            out_bytes(node.name);
             out_printf(" is ");
-            out_bytes(disk);
+            out_bytes(node.disk);
             out_printf("\n");
         }
     }

@@ -337,7 +337,7 @@ static dkv_err check_addresses(const struct check *c)
 
 static dkv_err check_timeouts(const struct check *c)
 {
-    if (c->s->election_ms > 3 * c->s->heartbeat_ms) {
+    if (c->s->election_ms > ELECTION_HEARTBEATS * c->s->heartbeat_ms) {
         return DKV_OK;
     }
     bool blame_heartbeat = check_is_given(c, "heartbeat") && !check_is_given(c, "election-timeout");

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "front/router_internal.h"
 #include "proto/pack.h"
+#include "proto/shard_view.h"
 #include "shard/drift.h"
 
 /* Of all surveys that wait for other nodes. Those that wait for a frozen one end together, in one turn. */
@@ -206,29 +207,37 @@ struct ask {
     struct survey *survey;
 };
 
+/* What a node says of itself. */
+struct report {
+    bool given;
+    enum disk_health disk;
+    uint64_t heartbeat_ms;
+    uint64_t election_ms;
+};
+
 struct survey {
     struct router_call *call;
-    struct row *rows;             /* by shard */
-    bool answered[NODES_MAX + 1]; /* by node id, and what it said of its disk */
-    enum disk_health disks[NODES_MAX + 1];
+    struct row *rows;                     /* by shard */
+    struct report reports[NODES_MAX + 1]; /* by node id */
     uint32_t left;
     struct ask asks[NODES_MAX + 1];
 };
 
 /* Of all nodes that answered. */
-static void disks_put(struct buf *out, const struct map *map, const bool *known,
-                      const enum disk_health *disks)
+static void reports_put(struct buf *out, const struct map *map, const struct report *reports)
 {
     uint32_t count = 0;
     for (uint32_t id = 1; id <= map->node_count; id++) {
-        count += known[id];
+        count += reports[id].given;
     }
     pack_put_array(out, count);
     for (uint32_t id = 1; id <= map->node_count; id++) {
-        if (known[id]) {
-            pack_put_array(out, 2);
+        if (reports[id].given) {
+            pack_put_array(out, 4);
             pack_put_str(out, map_node(map, id)->name);
-            pack_put_str(out, disk_health_name(disks[id]));
+            pack_put_str(out, disk_health_name(reports[id].disk));
+            pack_put_u64(out, reports[id].heartbeat_ms);
+            pack_put_u64(out, reports[id].election_ms);
         }
     }
 }
@@ -246,8 +255,8 @@ static void survey_answer(struct survey *s)
         count += rows[i].known;
     }
     pack_put_map(&body, rows[META_GROUP].known ? 5 : 4);
-    pack_put_str(&body, "disks");
-    disks_put(&body, map, s->answered, s->disks);
+    pack_put_str(&body, "nodes");
+    reports_put(&body, map, s->reports);
     pack_put_str(&body, "epoch");
     pack_put_u64(&body, map->epoch);
     pack_put_str(&body, "node");
@@ -388,21 +397,17 @@ static bool row_read(const struct map *map, const struct pack_value *v, struct r
            row_read_checks(map, pack_find(v, "checks"), row);
 }
 
-/* Likewise. */
-static void survey_read_disks(struct survey *s, const struct map *map, const struct pack_value *v)
+static void survey_read_reports(struct survey *s, const struct map *map, const struct pack_value *list)
 {
-    uint32_t n = 0;
-    struct slice name;
-    struct slice word;
-    if (v == NULL || !pack_get_array(v, &n)) {
-        return;
-    }
-    for (uint32_t i = 0; i < n; i++) {
-        const struct pack_value *item = pack_at(v, i);
-        bool read = pack_get_bytes(pack_at(item, 0), &name) && pack_get_bytes(pack_at(item, 1), &word);
-        const struct map_node *node = read ? map_node_named(map, name) : NULL;
-        if (node != NULL && disk_health_named(word, &s->disks[node->id])) {
-            s->answered[node->id] = true;
+    struct status_node said;
+    for (uint32_t i = 0; status_node_at(list, i, &said); i++) {
+        const struct map_node *node = map_node_named(map, said.name);
+        enum disk_health disk;
+        if (node != NULL && disk_health_named(said.disk, &disk)) {
+            s->reports[node->id] = (struct report){.given = true,
+                                                   .disk = disk,
+                                                   .heartbeat_ms = said.heartbeat_ms,
+                                                   .election_ms = said.election_ms};
         }
     }
 }
@@ -423,7 +428,7 @@ static void survey_read(struct survey *s, const struct map *map, struct slice bo
             survey_add(s, map, &row);
         }
     }
-    survey_read_disks(s, map, pack_find(v, "disks"));
+    survey_read_reports(s, map, pack_find(v, "nodes"));
     pack_doc_free(doc);
 }
 
@@ -467,8 +472,10 @@ static void survey_on_reply(struct forward *f, const struct reply *reply)
 static void survey_local(struct survey *s, struct node *n)
 {
     const struct map *map = node_map(n);
-    s->answered[node_self(n)] = true;
-    s->disks[node_self(n)] = node_disk_health(n);
+    s->reports[node_self(n)] = (struct report){.given = true,
+                                               .disk = node_disk_health(n),
+                                               .heartbeat_ms = node_heartbeat_ms(n),
+                                               .election_ms = s->call->router->config.election_ms};
     for (uint32_t shard = META_GROUP; shard < map->shard_count; shard++) {
         struct row row = {.known = true, .shard = shard}; /* unknown to all: still listed, without a leader */
         if (row_local(n, shard, &row) || !s->call->request.forwarded) {

@@ -148,7 +148,7 @@ struct reply {
 /* Bodies are msgpack, written and read with proto/pack.h; their fields are drawn in PROTOCOL.md:
  *
  *   SCAN       {"items": [[key, value, id, version]...], "next": bin}   no "next": the end. keys_only: [key]
- *   STATUS     {"epoch": n, "node": str, "disks": [...], "shards": [{...}], "meta": {...}}
+ *   STATUS     {"epoch": n, "node": str, "nodes": [...], "shards": [{...}], "meta": {...}}
  *   MEMBERS    {"epoch": n, "feature_level": n, "members": [{...}]}
  *   HELLO      {"cluster": n, "node": str, "version": str, "endpoints": [str...], "now": ms, "exactly_once":
  *              bool}   now: by the node's clock, for until; exactly_once: whether until and id count

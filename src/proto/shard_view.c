@@ -19,7 +19,7 @@ dkv_err status_view_read(struct status_view *s, const struct reply *rep)
     }
     s->shards = pack_find(root, "shards");
     s->meta = pack_find(root, "meta");
-    s->disks = pack_find(root, "disks"); /* a node of an older version says nothing of them */
+    s->nodes = pack_find(root, "nodes"); /* a node of an older version says nothing of them */
     if (!pack_get_bytes(pack_find(root, "node"), &s->node)) {
         s->node = rep->node;
     }
@@ -95,10 +95,13 @@ bool status_view_at(const struct status_view *s, uint32_t i, struct shard_view *
     return shard_view_read(pack_at(s->shards, i), out);
 }
 
-bool status_view_disk(const struct status_view *s, uint32_t i, struct slice *node, struct slice *disk)
+bool status_node_at(const struct pack_value *nodes, uint32_t i, struct status_node *out)
 {
-    const struct pack_value *item = s->disks == NULL ? NULL : pack_at(s->disks, i);
-    return item != NULL && pack_get_bytes(pack_at(item, 0), node) && pack_get_bytes(pack_at(item, 1), disk);
+    const struct pack_value *item = nodes == NULL ? NULL : pack_at(nodes, i);
+    return item != NULL && pack_get_bytes(pack_at(item, 0), &out->name) &&
+           pack_get_bytes(pack_at(item, 1), &out->disk) &&
+           pack_get_u64(pack_at(item, 2), &out->heartbeat_ms) &&
+           pack_get_u64(pack_at(item, 3), &out->election_ms);
 }
 
 bool status_view_meta(const struct status_view *s, struct shard_view *out)
@@ -222,12 +225,11 @@ static struct json *shard_view_short_json(const struct shard_view *v)
 static struct json *status_view_disks_json(const struct status_view *s)
 {
     struct json *disks = json_new_object();
-    struct slice node;
-    struct slice disk;
-    for (uint32_t i = 0; status_view_disk(s, i, &node, &disk); i++) {
+    struct status_node node;
+    for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
         char name[NODE_NAME_MAX + 1];
-        snprintf(name, sizeof name, "%.*s", (int)node.len, (const char *)node.data);
-        json_set(disks, name, json_new_bytes(disk));
+        snprintf(name, sizeof name, "%.*s", (int)node.name.len, (const char *)node.name.data);
+        json_set(disks, name, json_new_bytes(node.disk));
     }
     return disks;
 }

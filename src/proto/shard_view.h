@@ -47,12 +47,20 @@ struct shard_view {
     size_t check_count;
 };
 
+/* What a node that answered says of itself. */
+struct status_node {
+    struct slice name;
+    struct slice disk; /* "well", "full" or "slow" */
+    uint64_t heartbeat_ms;
+    uint64_t election_ms;
+};
+
 /* An answer being read; all zero is a fresh one. */
 struct status_view {
     struct pack_doc *doc;
     const struct pack_value *shards;
     const struct pack_value *meta;
-    const struct pack_value *disks;
+    const struct pack_value *nodes; /* for status_node_at() */
     uint32_t count;
     uint64_t epoch;
     struct slice node; /* who gathered it */
@@ -64,8 +72,8 @@ dkv_err status_view_read(struct status_view *s, const struct reply *rep) MUST_CH
 /* The i-th shard of the answer; false: it says no shard number. */
 bool status_view_at(const struct status_view *s, uint32_t i, struct shard_view *out);
 
-/* The i-th node that answered and what it says of its disk, "well", "full" or "slow"; false: no more. */
-bool status_view_disk(const struct status_view *s, uint32_t i, struct slice *node, struct slice *disk);
+/* The i-th of an answer's "nodes", which may be NULL; false: no more. */
+bool status_node_at(const struct pack_value *nodes, uint32_t i, struct status_node *out);
 
 /* The meta group; false: the answer does not have it. */
 bool status_view_meta(const struct status_view *s, struct shard_view *out);

@@ -459,6 +459,11 @@ const char *node_name(const struct node *n)
     return n->identity.name;
 }
 
+uint64_t node_heartbeat_ms(const struct node *n)
+{
+    return n->config.heartbeat_ms;
+}
+
 const char *node_client(const struct node *n, uint32_t id)
 {
     const struct peer_identity *who = id == n->config.self ? &n->identity : peers_identity(n->peers, id);

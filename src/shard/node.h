@@ -183,6 +183,7 @@ const struct map *node_map(const struct node *n); /* the current one, until this
 const struct ring *node_ring(const struct node *n);
 uint32_t node_self(const struct node *n);
 const char *node_name(const struct node *n);
+uint64_t node_heartbeat_ms(const struct node *n);
 const char *node_client(const struct node *n,
                         uint32_t id);                     /* advertised client address; empty: not heard of */
 const char *node_http(const struct node *n, uint32_t id); /* the same of HTTP */

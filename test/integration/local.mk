@@ -8,6 +8,7 @@ integration_tests = \
 	test/integration/chaos-can-fail.sh \
 	test/integration/chaos.sh \
 	test/integration/clock-jump.sh \
+	test/integration/cluster-health.sh \
 	test/integration/config.sh \
 	test/integration/completion.sh \
 	test/integration/consistency.sh \
@@ -47,7 +48,6 @@ integration_tests = \
 	test/integration/lost-files.sh \
 	test/integration/manuals.sh \
 	test/integration/many-partial.sh \
-	test/integration/map-health.sh \
 	test/integration/member-replace.sh \
 	test/integration/metrics.sh \
 	test/integration/no-quorum.sh \

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# A cluster may be ill though each of its nodes is well by itself: dkvctl health --cluster tells.
+source "$(dirname "$0")/../lib/cluster.sh"
+REPLICAS=1 SHARDS=1 # at n1, so n3 has nothing but its part in group 0
+cluster_init "$@"
+cluster_start
+
+say "group 0, which keeps the map, lacks a voter: one more lost disk, and no node could be replaced"
+node_kill n3
+rm -r "$DIR/n3"
+wait_until 20 "a new life for n3" quiet ctl_at n1 member replace n3
+names_group_0() { [[ $(ctl_at n1 health --cluster) == *"only 2 of shard 0's 3 replicas vote"* ]]; }
+wait_until 10 "health to tell of group 0" names_group_0
+node_start n3
+wait_until 20 "health" quiet ctl_at n1 health --cluster
+
+says() { [[ $(ctl_at "$1" health --cluster) == "$2" ]]; } # NAME WORDS
+
+say "the heartbeat of a node is too slow for the election timeout of another"
+node_stop n2
+node_start n2 --heartbeat 300ms --election-timeout 5s
+node_stop n3
+node_start n3 --election-timeout 900ms
+misfit='not healthy: node n3 has an --election-timeout of 900ms, too short for the --heartbeat of n2, 300ms'
+for name in "${NAMES[@]}"; do
+    wait_until 30 "$name to tell of it" says "$name" "$misfit"
+done
+node_stop n3
+node_start n3 --election-timeout 901ms
+wait_until 30 "settings that differ, and fit, to be healthy" says n1 healthy
