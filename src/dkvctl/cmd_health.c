@@ -14,7 +14,8 @@
 struct health {
     bool ok;
     struct buf reason; /* what is wrong, after one another */
-    struct buf node;   /* who was asked */
+    struct buf node;   /* who was asked, */
+    struct buf own;    /* and what that one says is wrong */
 };
 
 static void health_refuse(struct health *h, struct slice reason)
@@ -54,6 +55,7 @@ static void health_ask_node(struct ctl *ctl, struct health *h, struct pack_doc *
     if (!ok) {
         pack_get_bytes(pack_find(root, "reason"), &reason);
         health_refuse(h, reason);
+        buf_put(&h->own, reason);
     }
 }
 
@@ -110,38 +112,60 @@ static void health_check_answers(struct health *h, const struct status_view *s, 
     }
 }
 
-/* False: something is wrong, and is told. */
-static bool health_ask_shard(struct health *h, const struct shard_view *v)
+/* What is wrong with it; nothing if it is well. */
+static void health_explain_shard(const struct shard_view *v, struct buf *reason)
 {
-    struct buf reason = {0};
     if (v->leader.len == 0) {
-        buf_printf(&reason, "shard %" PRIu64 " has no leader", v->id);
+        buf_printf(reason, "shard %" PRIu64 " has no leader", v->id);
     } else if (!v->leads) {
-        buf_printf(&reason, "the leader of shard %" PRIu64 " does not answer, or cannot commit", v->id);
+        buf_printf(reason, "the leader of shard %" PRIu64 " does not answer, or cannot commit", v->id);
     } else if (v->undecided) {
-        buf_printf(&reason, "the states of shard %" PRIu64 "'s replicas differ, and no majority is equal",
+        buf_printf(reason, "the states of shard %" PRIu64 "'s replicas differ, and no majority is equal",
                    v->id);
     }
-    for (size_t i = 0; i < v->check_count && reason.len == 0; i++) {
+    for (size_t i = 0; i < v->check_count && reason->len == 0; i++) {
         if (v->checks[i].quarantined) {
-            buf_printf(&reason, "shard %" PRIu64 " is quarantined at node ", v->id);
-            buf_put(&reason, v->checks[i].node);
+            buf_printf(reason, "shard %" PRIu64 " is quarantined at node ", v->id);
+            buf_put(reason, v->checks[i].node);
         }
     }
     size_t voters = 0;
     for (size_t i = 0; i < v->member_count; i++) {
         voters += v->members[i].node.len > 0 && v->members[i].votes;
     }
-    if (reason.len == 0 && voters < v->replica_count) {
-        buf_printf(&reason, "only %zu of shard %" PRIu64 "'s %zu replicas vote", voters, v->id,
+    if (reason->len == 0 && voters < v->replica_count) {
+        buf_printf(reason, "only %zu of shard %" PRIu64 "'s %zu replicas vote", voters, v->id,
                    v->replica_count);
     }
-    bool ok = reason.len == 0;
-    if (!ok) {
+}
+
+/* If it is, that is told when asked for, unless the node has said the same. */
+static bool health_is_ill(struct health *h, const struct shard_view *v, bool tell)
+{
+    struct buf reason = {0};
+    health_explain_shard(v, &reason);
+    bool is_ill = reason.len > 0 || !buf_ok(&reason);
+    if (is_ill && tell && (h->ok || !slice_eq(buf_slice(&reason), buf_slice(&h->own)))) {
         health_refuse(h, buf_slice(&reason));
     }
     buf_fini(&reason);
-    return ok;
+    return is_ill;
+}
+
+/* The first that is ill is named, and all are counted: status tells of each. */
+static void health_check_shards(struct health *h, const struct status_view *s)
+{
+    struct shard_view v;
+    uint32_t ill = 0;
+    if (status_view_meta(s, &v)) { /* without its majority no node can be replaced */
+        (void)health_is_ill(h, &v, true);
+    }
+    for (uint32_t i = 0; i < s->count; i++) {
+        ill += status_view_at(s, i, &v) && health_is_ill(h, &v, ill == 0);
+    }
+    if (ill > 1) {
+        buf_printf(&h->reason, "; %" PRIu32 " of %" PRIu32 " shards are not well", ill, s->count);
+    }
 }
 
 static void health_check_disks(struct health *h, const struct status_view *s)
@@ -181,7 +205,6 @@ static void health_check_timings(struct health *h, const struct status_view *s)
 static void health_ask_shards(struct ctl *ctl, struct health *h, struct slice up)
 {
     struct reply rep;
-    struct shard_view v;
     struct status_view s = {0};
     if (session_status(ctl, &s, &rep) != DKV_OK) {
         health_refuse_reply(h, &rep);
@@ -193,13 +216,7 @@ static void health_ask_shards(struct ctl *ctl, struct health *h, struct slice up
         health_check_disks(h, &s); /* the asked one's was told with the rest of its health */
         health_check_timings(h, &s);
     }
-    bool ok = true; /* one shard is enough: status tells of all */
-    for (uint32_t i = 0; i < s.count && ok; i++) {
-        ok = !status_view_at(&s, i, &v) || health_ask_shard(h, &v);
-    }
-    if (ok && status_view_meta(&s, &v)) { /* without its majority no node can be replaced */
-        (void)health_ask_shard(h, &v);
-    }
+    health_check_shards(h, &s);
     status_view_fini(&s);
 }
 
@@ -257,5 +274,6 @@ int cmd_health(struct ctl *ctl, int argc, char **argv)
     pack_doc_free(doc);
     buf_fini(&h.reason);
     buf_fini(&h.node);
+    buf_fini(&h.own);
     return h.ok ? 0 : CTL_EXIT_CHECK;
 }

@@ -31,6 +31,16 @@ for shard in 2 3 4; do
     wait_until 30 "shard $shard to have a leader" answers 0 "${keys[shard]}"
 done
 
+say "health names the first of them once, whether the node asked has it or not, and counts them"
+tells_of_two() { # NAME; a third is not well while its leader hands over
+    local said
+    said=$(ctl_at "$1" health --cluster)
+    [[ $said == *'shard 1 has no leader; '*'2 of 5 shards are not well' && $said != *'shard 1 '*'shard 1 '* ]]
+}
+for name in n3 n4; do
+    wait_until 20 "$name to tell of two shards" tells_of_two "$name"
+done
+
 # Nothing can be committed there, but whether a node that led before may have tried is its secret: 5 or 6.
 expect_failure() { # COMMAND...
     local code=0
