@@ -3,7 +3,6 @@
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
 #include "dkvctl/session.h"
-#include "proto/member_view.h"
 #include "proto/shard_view.h"
 
 #include <inttypes.h>
@@ -115,7 +114,7 @@ int cmd_leader_transfer(struct ctl *ctl, int argc, char **argv)
 /* ---- all nodes ---------------------------------------------------------------------------------------- */
 
 /* Which nodes took it. Returns the exit code. */
-static int leader_print_nodes(struct ctl *ctl, const char *what, const struct pack_value *nodes, size_t all)
+static int leader_print_nodes(struct ctl *ctl, const char *what, const struct pack_value *nodes, uint64_t all)
 {
     struct json *list = json_new_array();
     struct slice name;
@@ -137,7 +136,8 @@ static int leader_print_nodes(struct ctl *ctl, const char *what, const struct pa
         json_free(list);
     }
     if (n < all) {
-        out_error("%s: %u of %zu nodes did it, the others could not be reached", what, (unsigned)n, all);
+        out_error("%s: %u of %" PRIu64 " nodes did it, the others could not be reached", what, (unsigned)n,
+                  all);
     }
     return n < all ? err_exit_code(DKV_UNAVAILABLE) : 0;
 }
@@ -145,21 +145,22 @@ static int leader_print_nodes(struct ctl *ctl, const char *what, const struct pa
 static int leader_ask_all(struct ctl *ctl, const char *what, const struct request *req)
 {
     struct reply rep;
-    struct member_list members = {0};
     const struct pack_value *root = NULL;
     struct pack_doc *doc = pack_doc_new();
     uint32_t n = 0;
+    uint64_t all = 0;
     int code = 0;
     if (doc == NULL) {
         return out_no_memory();
     }
-    if (session_members(ctl, doc, &members, &rep) == DKV_OK && session_call(ctl, req, &rep) == DKV_OK) {
+    if (session_call(ctl, req, &rep) == DKV_OK) {
         rep.err = pack_parse(doc, rep.value, &root);
     }
-    if (rep.err == DKV_OK && !pack_get_array(pack_find(root, "nodes"), &n)) {
+    if (rep.err == DKV_OK &&
+        !(pack_get_array(pack_find(root, "nodes"), &n) && pack_get_u64(pack_find(root, "of"), &all))) {
         rep.err = DKV_MALFORMED;
     }
-    code = rep.err == DKV_OK ? leader_print_nodes(ctl, what, pack_find(root, "nodes"), members.count)
+    code = rep.err == DKV_OK ? leader_print_nodes(ctl, what, pack_find(root, "nodes"), all)
                              : out_failed(what, &rep);
     pack_doc_free(doc);
     return code;

@@ -17,15 +17,26 @@ struct everyone {
     struct part parts[NODES_MAX + 1]; /* by node id */
 };
 
+static bool everyone_concerns(const struct everyone *e, uint32_t id)
+{
+    const struct map *map = node_map(router_node(e->call->router));
+    uint32_t shard = e->call->request.shard;
+    return shard == 0 || map_replica_on(map_shard(map, shard), id) != NULL;
+}
+
 static void everyone_answer(struct everyone *e)
 {
     const struct map *map = node_map(router_node(e->call->router));
     struct buf body = {0};
     uint32_t n = 0;
+    uint32_t all = 0;
     for (uint32_t id = 1; id <= map->node_count; id++) {
         n += e->parts[id].done;
+        all += everyone_concerns(e, id);
     }
-    pack_put_map(&body, 1);
+    pack_put_map(&body, 2);
+    pack_put_str(&body, "of");
+    pack_put_u64(&body, all);
     pack_put_str(&body, "nodes");
     pack_put_array(&body, n);
     for (uint32_t id = 1; id <= map->node_count; id++) {
@@ -72,7 +83,7 @@ static void everyone_ask_others(struct everyone *e, struct node *n)
         part->all = e;
         part->forward = (struct forward){
             .node = id, .request = e->call->request, .deadline_ms = deadline, .cb = everyone_on_reply};
-        if (id != node_self(n) && peers_up(node_peers(n), id) && node_forward(n, &part->forward) == DKV_OK) {
+        if (everyone_concerns(e, id) && node_forward(n, &part->forward) == DKV_OK) {
             e->left++;
         }
     }
@@ -94,7 +105,7 @@ void everyone_ask(struct router_call *call)
     everyone_do_here(n, q);
     e->call = call;
     e->left = 1; /* this node's own part */
-    e->parts[node_self(n)].done = true;
+    e->parts[node_self(n)].done = everyone_concerns(e, node_self(n));
     if (!q->forwarded) {
         everyone_ask_others(e, n);
     }

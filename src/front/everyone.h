@@ -1,4 +1,5 @@
-/* everyone.h - SNAPSHOT and BALANCE: done here and at every node that can be reached.
+/* everyone.h - SNAPSHOT and BALANCE: done here and at every node that can be reached; for one shard, at
+ * those that have it.
  *
  * The answer names the nodes that took it; one that does not say so in time (router_parts_until()) is left
  * out. */

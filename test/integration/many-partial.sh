@@ -41,6 +41,11 @@ for name in n3 n4; do
     wait_until 20 "$name to tell of two shards" tells_of_two "$name"
 done
 
+say "a snapshot of one shard is the business of the nodes that have it"
+expect_out $'n3\nn4\nn5' ctl snapshot 3
+expect 5 ctl_at n5 snapshot 2
+[[ $OUT == $'n3\nn4' && $ERR == *'2 of 3 nodes did it'* ]] || fail "it printed '$OUT' and said $ERR"
+
 # Nothing can be committed there, but whether a node that led before may have tried is its secret: 5 or 6.
 expect_failure() { # COMMAND...
     local code=0
