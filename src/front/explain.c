@@ -98,12 +98,12 @@ void explain_result(const struct request *q, const struct state_result *result, 
 
 /* ---- nodes -------------------------------------------------------------------------------------------- */
 
-void explain_missing(struct node *n, uint32_t shard, struct buf *out)
+void explain_missing(struct node *n, const struct map_shard *of, struct buf *out)
 {
     const struct map *map = node_map(n);
     const char *before = " (missing: ";
     for (uint32_t id = 1; id <= map->node_count; id++) {
-        bool counts = shard == META_GROUP || map_replica_on(map_shard(map, shard), id) != NULL;
+        bool counts = of == NULL || map_replica_on(of, id) != NULL;
         if (counts && id != node_self(n) && !peers_up(node_peers(n), id)) {
             buf_printf(out, "%s%s", before, map_node(map, id)->name);
             before = ", ";

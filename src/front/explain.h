@@ -12,8 +12,8 @@ void explain_result(const struct request *q, const struct state_result *result, 
 /* Why it did not even become one; NULL: the error says it all. */
 const char *explain_refusal(dkv_err err);
 
-/* " (missing: n2, n3)": the nodes with a replica of that shard that have no link to this one; 0: of all.
- * Nothing when all are there. */
-void explain_missing(struct node *n, uint32_t shard, struct buf *out);
+/* " (missing: n2, n3)": the nodes with a replica of that shard that have no link to this one; NULL: of
+ * all. Nothing when all are there. */
+void explain_missing(struct node *n, const struct map_shard *of, struct buf *out);
 
 #endif

@@ -153,7 +153,7 @@ static void info_quorum(const struct router *r, struct buf *reason)
     }
     if (up <= map->node_count / 2) {
         buf_printf(reason, "only %u of %u nodes can be reached", up, map->node_count);
-        explain_missing(n, META_GROUP, reason);
+        explain_missing(n, NULL, reason);
     }
 }
 

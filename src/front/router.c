@@ -169,9 +169,10 @@ void router_take_turn(struct router_call *call, void (*go)(struct router_call *c
 
 void router_fail_unavailable(struct router_call *call, const char *what)
 {
+    struct node *n = router_node(call->router);
     struct buf why = {0};
     buf_put_text(&why, what);
-    explain_missing(call->router->config.node, call->shard, &why);
+    explain_missing(n, map_shard(node_map(n), call->shard), &why);
     admit_refuse(call, DKV_UNAVAILABLE, &why);
 }
 

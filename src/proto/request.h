@@ -153,7 +153,7 @@ struct reply {
  *   HELLO      {"cluster": n, "node": str, "version": str, "endpoints": [str...], "now": ms, "exactly_once":
  *              bool}   now: by the node's clock, for until; exactly_once: whether until and id count
  *   HEALTH     {"ok": bool, "reason": str, "node": str, "disk": str}   disk: well, full or slow
- *   SNAPSHOT BALANCE   {"nodes": [str...]}   those that took it
+ *   SNAPSHOT BALANCE   {"nodes": [str...], "of": n}   those that took it, of so many
  *   RING       the encoded map
  *   WATCH      {"events": [[kind, key, value, id, version, shard, ordinal]...]}   in order for each shard
  *

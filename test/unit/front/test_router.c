@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "front/router_internal.h"
 #include "unit/front/ask.h"
+#include "unit/front/say.h"
 #include "unit/front/suites.h"
 
 #include <stdio.h>
@@ -152,6 +153,21 @@ START_TEST(who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask
             ck_assert_uint_lt(w->now_ms - before, timeouts_ms[i] / 3);
         }
     }
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_refusal_of_group_0_names_only_nodes_that_have_it)
+{
+    struct world *w = running(4, 1); /* group 0 is on n1, n2 and n3 */
+    struct said s = {0};
+    for (uint32_t node = 2; node <= 4; node++) {
+        world_kill(w, node, false);
+    }
+    pass_ms(w, 3000);
+    ck_assert_str_eq(say(w, 1, &(struct request){.op = OP_READ_INDEX, .shard = META_GROUP}, &s),
+                     "!30 the shard has no leader that can be reached (missing: n2, n3)");
+    said_fini(&s);
     world_free(w);
 }
 END_TEST
@@ -581,6 +597,7 @@ Suite *router_suite(void)
     tcase_add_test(t, that_a_node_is_frozen_is_learned_once_for_all_shards);
     tcase_add_test(t, without_a_majority_stale_reads_go_on_and_all_else_is_unavailable);
     tcase_add_test(t, who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask_elsewhere);
+    tcase_add_test(t, a_refusal_of_group_0_names_only_nodes_that_have_it);
     tcase_add_test(t, what_all_nodes_are_asked_is_answered_without_a_silent_one_while_its_client_still_waits);
     tcase_add_test(t, a_leader_that_was_cut_off_never_answers_with_an_old_value);
     tcase_add_test(t, pages_of_all_shards_are_in_order_and_miss_nothing);
