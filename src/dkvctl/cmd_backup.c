@@ -1,7 +1,7 @@
 /* cmd_backup.c - backup: the keys of a running cluster in one file; backup verify: is that file whole?
  *
  * Happy path:
- *   1. the map tells the shards and who has them;
+ *   1. the map tells the shards and who has them, the status who is there;
  *   2. shard by shard a node's snapshot is fetched, and its keys go into the archive (backup/copy.h);
  *   3. the manifest follows, and the file gets its name.
  *
@@ -35,7 +35,7 @@ struct backup {
     struct progress progress;
     uint64_t begun_us;
     uint64_t fetched;           /* bytes of snapshots */
-    bool failed[NODES_MAX + 1]; /* by node id: it could not give a shard, and is not waited for again */
+    bool failed[NODES_MAX + 1]; /* by node id: it is silent or could not give a shard, and is asked last */
 };
 
 /* ---- shards ------------------------------------------------------------------------------------------- */
@@ -152,6 +152,20 @@ static int backup_fetch_map(struct backup *b, char near[NODE_NAME_MAX + 1])
     return 0;
 }
 
+/* A node that is down or frozen would cost a whole --timeout. Without a status all are tried. */
+static void backup_doubt_silent(struct backup *b)
+{
+    struct status_view s = {0};
+    struct reply rep;
+    session_renew(b->ctl);
+    if (session_status(b->ctl, &s, &rep) == DKV_OK && s.nodes != NULL) {
+        for (uint32_t id = 1; id <= b->map->node_count; id++) {
+            b->failed[id] = !status_view_has_node(&s, slice_str(map_node(b->map, id)->name));
+        }
+    }
+    status_view_fini(&s);
+}
+
 static uint64_t backup_clock_ms(void)
 {
     struct timespec now = {0};
@@ -183,6 +197,7 @@ static int backup_all(struct backup *b)
     if (code != 0) {
         return code;
     }
+    backup_doubt_silent(b);
     progress_begin(&b->progress, b->ctl, "keys", 0, b->begun_us);
     b->progress.total = b->progress.on ? pages_count_all(b->ctl) : 0;
     code = backup_shards(b, near);

@@ -89,24 +89,13 @@ static void health_ask_members(struct ctl *ctl, struct health *h, struct pack_do
     }
 }
 
-static bool health_has_answered(const struct status_view *s, struct slice name)
-{
-    struct status_node node;
-    for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
-        if (slice_eq(node.name, name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Those among up that were asked for their part of the status and said nothing. */
 static void health_check_answers(struct health *h, const struct status_view *s, struct slice up)
 {
     struct reader r = reader_of(up);
     while (r.in.len > 0) {
         struct slice name = reader_blob(&r, NODE_NAME_MAX);
-        if (!health_has_answered(s, name)) {
+        if (!status_view_has_node(s, name)) {
             health_refuse_node(h, name, " does not answer");
         }
     }

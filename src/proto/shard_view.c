@@ -104,6 +104,17 @@ bool status_node_at(const struct pack_value *nodes, uint32_t i, struct status_no
            pack_get_u64(pack_at(item, 3), &out->election_ms);
 }
 
+bool status_view_has_node(const struct status_view *s, struct slice name)
+{
+    struct status_node node;
+    for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
+        if (slice_eq(node.name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool status_view_meta(const struct status_view *s, struct shard_view *out)
 {
     return shard_view_read(s->meta, out);

@@ -75,6 +75,9 @@ bool status_view_at(const struct status_view *s, uint32_t i, struct shard_view *
 /* The i-th of an answer's "nodes", which may be NULL; false: no more. */
 bool status_node_at(const struct pack_value *nodes, uint32_t i, struct status_node *out);
 
+/* Whether that node is among those that answered. */
+bool status_view_has_node(const struct status_view *s, struct slice name);
+
 /* The meta group; false: the answer does not have it. */
 bool status_view_meta(const struct status_view *s, struct shard_view *out);
 

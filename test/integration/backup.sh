@@ -62,6 +62,13 @@ grep -q 'at node '"$name"': .*; asking on' "$DIR/trace" || fail "not a word of $
 touch "$DIR/stop"
 wait "${OTHERS[0]}" || fail "the writer failed"
 expect 0 ctl backup verify - <"$DIR/hot"
+
+say "the next one does not wait for that node"
+for other in "${NAMES[@]}"; do
+    [[ $other != "$name" ]] || continue
+    ctl_at "$other" --trace backup --rate 0 - >/dev/null 2>"$DIR/trace" || fail "at $other: $(tail -n 1 "$DIR/trace")"
+    ! grep "at node $name" "$DIR/trace" || fail "$other was told to ask $name"
+done
 node_start "$name"
 cluster_wait_ready
 
