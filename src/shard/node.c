@@ -143,7 +143,7 @@ void node_on_frame(void *ctx, uint32_t from, const struct frame *f)
         forwards_reply(n->forwards, from, f->id, f->body);
         break;
     case FRAME_FETCH:
-        snapshots_fetch(n->snapshots, from, f->body, node_now(n));
+        snapshots_fetch(n->snapshots, from, f->id, f->body, node_now(n));
         break;
     case FRAME_PIECE:
         snapshots_piece(n->snapshots, from, f->body, node_now(n));
@@ -188,6 +188,7 @@ void node_on_unheard(void *ctx, uint32_t node)
 {
     struct node *n = ctx;
     forwards_lost(n->forwards, node);
+    snapshots_unheard(n->snapshots, node);
 }
 
 /* Whoever was led from there need not wait for an election timeout. */

@@ -12,7 +12,8 @@
  *                        removed
  *
  * What can go wrong: (2) no answer, or the link is down: asked again every second, at the same offset, of
- * whoever offers the very same file last, and given up after SNAPSHOT_FETCH_STALL_MS; the file is gone there:
+ * whoever offers the very same file last, and given up after SNAPSHOT_FETCH_STALL_MS; the answer is only slow:
+ * the question keeps its number, and is not answered twice (fetch_renumber); the file is gone there:
  * given up, the next offer begins anew; (3) the disk fails or is full: given up, and tried again after a
  * pause; (4) the hash or the content is not what it has to be: thrown away, counted and fetched anew; (any)
  * the leader changed and offers another file, or the replica got on without it: given up; (4 to 6) the
@@ -84,6 +85,14 @@ static bool fetch_is_wanted(const struct fetch *f)
         m.term = term; /* the new leader may offer the very same file: what is there is kept for it */
     }
     return group_wants_snapshot(replica_group(f->replica), &m);
+}
+
+/* What is asked from now on is another question. A question that is only repeated gets no second answer: on a
+ * narrow link each piece would wait behind the copies of the one before, be asked for more often than that
+ * one, and soon none would arrive in time. */
+static void fetch_renumber(struct snapshots *s)
+{
+    s->fetch.question = ++s->questions;
 }
 
 /* ---- giving up ---------------------------------------------------------------------------------------- */
@@ -306,6 +315,7 @@ void fetch_piece(struct snapshots *s, uint32_t from, const struct snapshot_piece
     }
     buf_reset(&f->piece);
     buf_put(&f->piece, p->data);
+    fetch_renumber(s);
     if (!buf_ok(&f->piece)) {
         return; /* asked for again after a while */
     }
@@ -330,7 +340,18 @@ static void fetch_ask(struct snapshots *s, uint64_t now_ms)
     };
     f->ask_ms = now_ms + SNAPSHOT_FETCH_RETRY_MS;
     snapshot_fetch_encode(&question, &body);
-    node_send(s->node, f->source, FRAME_FETCH, &body, true); /* the link is down: asked again */
+    if (buf_ok(&body)) {
+        struct frame frame = {.kind = FRAME_FETCH, .id = f->question, .body = buf_slice(&body)};
+        peers_send(s->node->peers, f->source, &frame, true); /* the link is down: asked again */
+    }
+    buf_fini(&body);
+}
+
+void fetch_unheard(struct snapshots *s, uint32_t node)
+{
+    if (node == s->fetch.source) {
+        fetch_renumber(s);
+    }
 }
 
 void fetch_turn(struct snapshots *s, uint64_t now_ms)
@@ -415,6 +436,7 @@ static void fetch_begin(struct snapshots *s, struct replica *r, uint32_t from, c
     log_info("event=snapshot_fetch shard=%u index=%llu bytes=%llu from=%u", f->id.group,
              (unsigned long long)f->id.index, (unsigned long long)words.bytes, from);
     take_cancel(s, f->id.group);
+    fetch_renumber(s);
     fetch_move(f, FETCH_CREATING);
     snapshots_submit(s, &f->job, fetch_create_work, fetch_on_created);
 }
@@ -426,8 +448,9 @@ static bool fetch_is_same(const struct fetch *f, const struct message *m, const 
 }
 
 /* The same file, offered again: by now perhaps by another leader. */
-static void fetch_renew(struct fetch *f, uint32_t from, const struct message *m)
+static void fetch_renew(struct snapshots *s, uint32_t from, const struct message *m)
 {
+    struct fetch *f = &s->fetch;
     struct buf offer = {0};
     message_encode(m, &offer);
     if (m->term < f->term || !buf_ok(&offer)) {
@@ -437,7 +460,10 @@ static void fetch_renew(struct fetch *f, uint32_t from, const struct message *m)
     buf_fini(&f->offer);
     f->offer = offer;
     f->term = m->term;
-    f->source = from;
+    if (from != f->source) {
+        f->source = from;
+        fetch_renumber(s); /* what the former one answers is passed over, and it may be asked again later */
+    }
 }
 
 /* What is on its way gives its place to the offer of a later leader, or of another group if it stands still.
@@ -467,7 +493,7 @@ void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const 
             fetch_begin(s, r, from, m, false);
         }
     } else if (f->replica == r && !f->repair && fetch_is_same(f, m, &words)) {
-        fetch_renew(f, from, m);
+        fetch_renew(s, from, m);
     } else if (fetch_gives_way(f, replica_shard(r), m, now_ms)) {
         fetch_undo(s, DKV_OK, "another one is offered");
     }
@@ -484,7 +510,7 @@ void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const s
     if (f->state == FETCH_IDLE && !snapshots_are_paused(s, now_ms)) {
         fetch_begin(s, r, from, m, true);
     } else if (f->state != FETCH_IDLE && f->replica == r && f->repair && fetch_is_same(f, m, &words)) {
-        fetch_renew(f, from, m);
+        fetch_renew(s, from, m);
     }
 }
 

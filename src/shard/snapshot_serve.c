@@ -2,7 +2,8 @@
  *
  * A node that asks for the file of a group's newest mark gets a place here, which keeps the file open between
  * its questions: a newer snapshot may take its name away meanwhile, not its bytes. Each question is one job,
- * and one is answered at a time: a node that asks twice gets one answer.
+ * and one is answered at a time: a node that repeats a question gets one answer, however long that is under
+ * way.
  *
  * What can go wrong: there is no such file (any more), or it cannot be read: the answer says so, and the node
  * waits for the next offer. A file that cannot be read, or that a node or a client fetches a second
@@ -85,7 +86,9 @@ static void serving_answer(struct snapshots *s, struct serving *v, const struct 
     struct snapshot_read *op = v->reader;
     v->reader = NULL;
     if (v->to != s->node->config.self) {
-        s->stats.served += serve_send(s, v->to, p);
+        bool is_sent = serve_send(s, v->to, p);
+        s->stats.served += is_sent;
+        v->answered = is_sent ? v->question.number : 0;
     } else if (op != NULL) {
         s->stats.served += p->found;
         op->file = v->question.hash;
@@ -279,6 +282,9 @@ void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch
     }
     if (v->busy || f->offset >= v->bytes) { /* nothing could be read there, as if the file were damaged */
         return;
+    }
+    if (f->number != 0 && f->number == v->answered) {
+        return; /* its piece is under way */
     }
     struct snapshot_marked *m = snapshots_marked(s, &f->id);
     if (m != NULL && (m->given & serving_bit(v)) != 0 && f->offset == 0) {

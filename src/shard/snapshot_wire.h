@@ -24,6 +24,7 @@ struct snapshot_fetch {
     uint64_t hash; /* of the whole file */
     uint64_t offset;
     uint32_t length; /* 1 to SNAPSHOT_PIECE_BYTES */
+    uint64_t number; /* the frame's id, and not in its body: the same when it is only repeated; 0: none */
 };
 
 /* Likewise. */

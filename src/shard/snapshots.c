@@ -261,6 +261,7 @@ struct snapshots *snapshots_new(struct node *n)
     s->disk = n->config.files;
     s->jobs = n->config.jobs;
     s->hold_bytes = n->config.snapshot_bytes == 0 ? SNAPSHOT_BYTES : n->config.snapshot_bytes;
+    s->questions = n->config.boot >> 1;
     s->groups = n->config.map->shard_count;
     s->marked = mem_zalloc(s->groups, sizeof *s->marked);
     s->asked = mem_zalloc(s->groups, sizeof *s->asked);
@@ -293,7 +294,7 @@ void snapshots_offered(struct snapshots *s, struct replica *r, uint32_t from, co
     }
 }
 
-void snapshots_fetch(struct snapshots *s, uint32_t from, struct slice body, uint64_t now_ms)
+void snapshots_fetch(struct snapshots *s, uint32_t from, uint64_t id, struct slice body, uint64_t now_ms)
 {
     struct snapshot_fetch f;
     if (s->closing) {
@@ -303,6 +304,7 @@ void snapshots_fetch(struct snapshots *s, uint32_t from, struct slice body, uint
         peers_note_bad_frame(s->node->peers, from, "fetch");
         return;
     }
+    f.number = id;
     serve_fetch(s, from, &f, now_ms);
 }
 
@@ -317,6 +319,11 @@ void snapshots_piece(struct snapshots *s, uint32_t from, struct slice body, uint
         return;
     }
     fetch_piece(s, from, &p, now_ms);
+}
+
+void snapshots_unheard(struct snapshots *s, uint32_t node)
+{
+    fetch_unheard(s, node);
 }
 
 /* Of two paces the faster counts, also for the one under way: it is in front. */

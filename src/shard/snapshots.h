@@ -52,8 +52,11 @@ void snapshots_offered(struct snapshots *s, struct replica *r, uint32_t from, co
                        uint64_t now_ms);
 
 /* Frames FETCH and PIECE came from that node. */
-void snapshots_fetch(struct snapshots *s, uint32_t from, struct slice body, uint64_t now_ms);
+void snapshots_fetch(struct snapshots *s, uint32_t from, uint64_t id, struct slice body, uint64_t now_ms);
 void snapshots_piece(struct snapshots *s, uint32_t from, struct slice body, uint64_t now_ms);
+
+/* What that node has sent may be lost. */
+void snapshots_unheard(struct snapshots *s, uint32_t node);
 
 /* As node_read_snapshot(). */
 dkv_err snapshots_read(struct snapshots *s, struct snapshot_read *op, uint64_t now_ms) MUST_CHECK;

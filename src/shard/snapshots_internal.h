@@ -129,7 +129,8 @@ struct fetch {
     bool published; /* out of the job */
     uint64_t batch; /* of the mark */
     uint64_t began_ms;
-    uint64_t ask_ms;      /* ask for the next piece, or again, then */
+    uint64_t question;    /* number of the one for the next piece */
+    uint64_t ask_ms;      /* ask it, or ask it again, then */
     uint64_t not_before;  /* pace */
     uint64_t progress_ms; /* when the last piece came */
     uint64_t mended;      /* what the replica had applied at the last turn of mending; 0: there was none */
@@ -143,6 +144,7 @@ void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const 
 void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m,
                   uint64_t now_ms);
 void fetch_piece(struct snapshots *s, uint32_t from, const struct snapshot_piece *p, uint64_t now_ms);
+void fetch_unheard(struct snapshots *s, uint32_t node); /* what that node sent may be lost */
 void fetch_turn(struct snapshots *s, uint64_t now_ms);
 uint64_t fetch_deadline(const struct fetch *f);
 void fetch_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms);
@@ -157,7 +159,8 @@ struct serving {
     uint32_t to;                  /* node; this one: clients; 0: free */
     struct snapshot_read *reader; /* the client's question; NULL: a node asked, or nobody waits any more */
     struct snapshot_fetch question;
-    uint64_t bytes; /* of the file */
+    uint64_t answered; /* number of the last question whose piece went onto the link */
+    uint64_t bytes;    /* of the file */
     struct disk_file *file;
     bool anew;       /* for the job: open it again, as it may have been written once more */
     struct buf data; /* out of the job */
@@ -208,6 +211,7 @@ struct snapshots {
     size_t found_n;
     struct take *takes; /* newest first */
     struct fetch fetch;
+    uint64_t questions; /* the last number of one for a piece; begins elsewhere at each start */
     struct scrub scrub;
     struct serving served[SNAPSHOT_SERVED_MAX];
     uint64_t look_ms;     /* no take begins before */

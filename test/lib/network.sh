@@ -4,6 +4,7 @@
 #   network_cut FROM TO      packets of node FROM do not reach node TO any more; "FROM TO" and "TO FROM" is a partition
 #   network_part NAMES...    none of these nodes reaches the others, nor they them
 #   network_heal             everybody reaches everybody
+#   network_narrow NAME KBIT so much a second gets to that node, and as much from it; 0: as much as it likes
 #
 # The script has to run in a network namespace of its own, which becomes the switch (own_world). Nothing has to
 # be removed: a namespace goes with the last process in it.
@@ -61,3 +62,10 @@ network_part() { # NAMES...
 }
 
 network_heal() { nft flush set bridge dkv cut; }
+
+network_narrow() { # NAME KBIT
+    local how=(replace root tbf rate "$2kbit" burst 4kb latency 200ms)
+    (($2 > 0)) || how=(delete root)
+    tc qdisc "${how[0]}" dev "v${1#n}" "${how[@]:1}"
+    nsenter --net="/proc/${NETWORK_HOLDER[$1]}/ns/net" tc qdisc "${how[0]}" dev eth0 "${how[@]:1}"
+}

@@ -7,6 +7,7 @@
  *
  *   nodes N | shards N | replicas N | seed N    before the first start; 3, 1, 3 and 1 without
  *   floor BYTES            likewise: that must be free on every disk; 0 without
+ *   piece BYTES            likewise: of a snapshot that is fetched; 4096 without
  *   level NODE L           its program is of feature level L from its next start on; the first map is of the
  *                          lowest level of all nodes then
  *   drift-check DURATION   likewise: how often replicas are compared; never without
@@ -24,7 +25,8 @@
  *   isolate NODE           cut from and to all others
  *   heal                   no cuts any more
  *   reset NODE NODE        the connections between them break
- *   clock NODE DURATION    likewise before its start: its clock is ahead of the others by that
+ *   narrow NODE BYTES      no more reach it in a second, over each connection
+ *   clock NODE DURATION    before its start: its clock is ahead of the others by that
  *   put KEY VALUE at NODE [ttl DURATION] [as N] [within DURATION]
  *   incr KEY at NODE [as N] | delete KEY at NODE [as N]
  *                          as N: with an identity, as write number N; a second one is a copy of the first,
@@ -49,6 +51,7 @@
  *   commands               the highest version of a command in any log
  *   status                 every node: up, level of its program, level and epoch of its map
  *   installed NODE         has it taken a snapshot over from another node since its start?
+ *   pieces NODE            how many of snapshots it was sent, ever
  *   log SHARD at NODE      does that replica's log still begin with its first entry?
  *   health NODE            is it healthy, or why not? disk NODE: what does that say of disks?
  *   journal NODE           does it let go of what snapshots stand for?

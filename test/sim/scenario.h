@@ -27,6 +27,7 @@ struct scenario {
     uint32_t shards;
     uint32_t replicas;
     uint32_t floor;
+    uint32_t piece_bytes; /* 0: as the world has it */
     uint64_t drift_check_ms;
     uint64_t seed;
     uint32_t levels[WIRE_NODES_MAX];        /* by node; 0: the newest */
@@ -55,7 +56,7 @@ uint64_t scenario_duration(const char *word);
 uint32_t scenario_node(struct scenario *s, const char *word);
 uint32_t scenario_node_at(struct scenario *s, char **words, size_t n);
 
-/* scenario_show.c: run, settle, until; leader, leaders, term, status, installed, log, disk, commands. */
+/* scenario_show.c: run, settle, until; leader, leaders, term, status, installed, pieces, log, disk, ... */
 bool scenario_act_time(struct scenario *s, char **words, size_t n);
 bool scenario_act_show(struct scenario *s, char **words, size_t n);
 

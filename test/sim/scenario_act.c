@@ -64,6 +64,7 @@ struct world *scenario_stage(struct scenario *s)
     w->guards_off = s->sim.options.guards_off;
     w->floor.bytes = s->floor;
     w->drift_check_ms = s->drift_check_ms;
+    w->piece_bytes = s->piece_bytes == 0 ? w->piece_bytes : s->piece_bytes;
     w->ctx = s;
     w->on_down = on_down;
     s->sim.world = w;
@@ -500,6 +501,14 @@ static bool act_cut(struct scenario *s, char **words, size_t n)
     return true;
 }
 
+static bool act_narrow(struct scenario *s, char **words, size_t n)
+{
+    if (n == 3) {
+        net_sim_narrow(scenario_stage(s)->net, scenario_node(s, words[1]), scenario_number(words[2]));
+    }
+    return n == 3;
+}
+
 /* ---- sizes -------------------------------------------------------------------------------------------- */
 
 /* Of the cluster to come. */
@@ -509,6 +518,9 @@ static bool act_size(struct scenario *s, char **words, size_t n)
         return false;
     }
     switch (words[0][0]) {
+    case 'p':
+        s->piece_bytes = scenario_number(words[1]);
+        break;
     case 'n':
         s->nodes = scenario_number(words[1]);
         break;
@@ -540,6 +552,7 @@ static const struct {
 } commands[] = {
     {"nodes", act_size},
     {"floor", act_size},
+    {"piece", act_size},
     {"drift-check", act_size},
     {"shards", act_size},
     {"replicas", act_size},
@@ -560,6 +573,7 @@ static const struct {
     {"isolate", act_cut},
     {"heal", act_cut},
     {"reset", act_cut},
+    {"narrow", act_narrow},
     {"put", act_request},
     {"get", act_request},
     {"delete", act_request},
@@ -581,6 +595,7 @@ static const struct {
     {"term", scenario_act_show},
     {"status", scenario_act_show},
     {"installed", scenario_act_show},
+    {"pieces", scenario_act_show},
     {"log", scenario_act_show},
     {"doubt", scenario_act_show},
     {"disk", scenario_act_show},

@@ -252,6 +252,8 @@ bool scenario_act_show(struct scenario *s, char **words, size_t n)
     } else if (strcmp(words[0], "leader") == 0) {
         uint32_t leader = world_leader(w, scenario_number(words[1]));
         scenario_say(s, leader == 0 ? "none" : "n%u", leader);
+    } else if (strcmp(words[0], "pieces") == 0) {
+        scenario_say(s, "%llu", (unsigned long long)pieces_to(w, scenario_node(s, words[1])));
     } else if (strcmp(words[0], "installed") == 0) {
         uint32_t node = scenario_node(s, words[1]);
         scenario_say(s, oracle_has_installed(s->sim.oracle, node) ? "yes" : "no");

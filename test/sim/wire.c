@@ -48,6 +48,7 @@ struct net_sim {
     uint64_t rtt_us;
     bool calm;
     uint64_t away_ms[WIRE_NODES_MAX];
+    uint64_t bytes_per_s[WIRE_NODES_MAX]; /* 0: any number */
     uint64_t frames[WIRE_NODES_MAX][WIRE_NODES_MAX][FRAME_KINDS];
 };
 
@@ -90,6 +91,11 @@ void net_sim_move(struct net_sim *n, uint32_t node, uint64_t ms)
     n->away_ms[node] = ms;
 }
 
+void net_sim_narrow(struct net_sim *n, uint32_t node, uint64_t bytes_per_s)
+{
+    n->bytes_per_s[node] = bytes_per_s;
+}
+
 static void net_sim_forget(struct net_sim *n, uint32_t node)
 {
     n->shores[node].known = false;
@@ -125,6 +131,8 @@ static void end_push(struct end *to, struct segment *s)
         uint64_t last = CONTAINER(to->in.prev, struct segment, link)->at_ms;
         s->at_ms = s->at_ms < last ? last : s->at_ms;
     }
+    uint64_t rate = to->net->bytes_per_s[to->node];
+    s->at_ms += rate == 0 ? 0 : (uint64_t)s->bytes.len * 1000 / rate;
     list_push(&to->in, &s->link);
 }
 

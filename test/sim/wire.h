@@ -56,6 +56,9 @@ void net_sim_calm(struct net_sim *n);
 /* From now on everything to and from that node takes so much longer. */
 void net_sim_move(struct net_sim *n, uint32_t node, uint64_t ms);
 
+/* From now on each connection carries no more than that to the node; 0: any number. */
+void net_sim_narrow(struct net_sim *n, uint32_t node, uint64_t bytes_per_s);
+
 /* Deliver the next thing that is due to that node; false: nothing is due. */
 bool net_sim_deliver(struct net_sim *n, uint32_t node);
 
