@@ -1,10 +1,11 @@
 # network.sh - a network of its own for the nodes of a test: each in a namespace behind a switch that drops what it is told
 # to; source it after cluster.sh, and call network_begin between cluster_init and cluster_plan.
 #
-#   network_cut FROM TO      packets of node FROM do not reach node TO any more; "FROM TO" and "TO FROM" is a partition
-#   network_part NAMES...    none of these nodes reaches the others, nor they them
-#   network_heal             everybody reaches everybody
-#   network_narrow NAME KBIT so much a second gets to that node, and as much from it; 0: as much as it likes
+#   network_cut FROM TO        packets of node FROM do not reach node TO any more; "FROM TO" and "TO FROM" is a partition
+#   network_part NAMES...      none of these nodes reaches the others, nor they them
+#   network_lose NAME PERCENT  so many of the packets to and from that node are dropped, by chance
+#   network_heal               every packet gets through again
+#   network_narrow NAME KBIT   so much a second gets to that node, and as much from it; 0: as much as it likes
 #
 # The script has to run in a network namespace of its own, which becomes the switch (own_world). Nothing has to
 # be removed: a namespace goes with the last process in it.
@@ -34,6 +35,7 @@ network_begin() {
 table bridge dkv {
     set cut { type ifname . ifname; }
     chain pass { type filter hook forward priority 0; policy accept; iifname . oifname @cut counter drop; }
+    chain lose { type filter hook forward priority 1; policy accept; }
 }
 END
     NODE_FLAGS+=(--insecure) # a node behind this switch is reached by nobody else
@@ -61,7 +63,14 @@ network_part() { # NAMES...
     done
 }
 
-network_heal() { nft flush set bridge dkv cut; }
+network_lose() { # NAME PERCENT
+    local way
+    for way in iifname oifname; do
+        nft add rule bridge dkv lose "$way" "v${1#n}" numgen random mod 100 '<' "$2" drop
+    done
+}
+
+network_heal() { nft 'flush set bridge dkv cut; flush chain bridge dkv lose'; }
 
 network_narrow() { # NAME KBIT
     local how=(replace root tbf rate "$2kbit" burst 4kb latency 200ms)
