@@ -3,9 +3,9 @@
 #
 #   network_cut FROM TO        packets of node FROM do not reach node TO any more; "FROM TO" and "TO FROM" is a partition
 #   network_part NAMES...      none of these nodes reaches the others, nor they them
-#   network_lose NAME PERCENT  so many of the packets to and from that node are dropped, by chance
+#   network_lose NAME PERCENT  so many of the packets between that node and others are dropped, by chance; NAME may be "all"
 #   network_heal               every packet gets through again
-#   network_narrow NAME KBIT   so much a second gets to that node, and as much from it; 0: as much as it likes
+#   network_narrow NAME KBIT   so much a second gets to that node, and as much from it, also of clients; 0: as much as it likes
 #
 # The script has to run in a network namespace of its own, which becomes the switch (own_world). Nothing has to
 # be removed: a namespace goes with the last process in it.
@@ -64,10 +64,13 @@ network_part() { # NAMES...
 }
 
 network_lose() { # NAME PERCENT
-    local way
-    for way in iifname oifname; do
-        nft add rule bridge dkv lose "$way" "v${1#n}" numgen random mod 100 '<' "$2" drop
-    done
+    local by_chance=(numgen random mod 100 '<' "$2" drop)
+    if [[ $1 == all ]]; then
+        nft add rule bridge dkv lose "${by_chance[@]}"
+    else
+        nft add rule bridge dkv lose iifname "v${1#n}" "${by_chance[@]}" &&
+            nft add rule bridge dkv lose oifname "v${1#n}" "${by_chance[@]}"
+    fi
 }
 
 network_heal() { nft 'flush set bridge dkv cut; flush chain bridge dkv lose'; }
