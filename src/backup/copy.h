@@ -32,7 +32,7 @@ struct copy_source {
     struct slice nodes[COPY_NODES_MAX]; /* names, borrowed: those with a replica. They are asked in this
                                            order, but the shard's leader last */
     size_t node_count;                  /* at least 1 */
-    size_t doubtful;      /* the last so many may well fail: they are asked after the leader */
+    size_t doubtful;                    /* the last so many may well fail: they are asked after the leader */
     uint64_t rate;        /* bytes a second at which a node may write a snapshot for it; 0: as any */
     uint64_t patience_ms; /* how long nothing may come of anything */
 };

@@ -64,7 +64,7 @@ const struct ctl_command ctl_commands[] = {
      "hand a shard's leadership to NODE, or to the best follower",
      cmd_leader_transfer},
     {"leader balance", {NULL}, "", "hand every shard to the node meant to lead it", cmd_leader_balance},
-    {"snapshot", {NULL}, "[SHARD]", "write snapshots now, on all nodes", cmd_snapshot},
+    {"snapshot", {NULL}, "[SHARD]", "write snapshots now, at every replica", cmd_snapshot},
     {"ring show", {NULL}, "", "virtual nodes in order of position", cmd_ring_show},
     {"ring locate", {NULL}, "KEY", "the shard of a key and where it lives", cmd_ring_locate},
     {"ring stats", {NULL}, "", "share of each shard", cmd_ring_stats},

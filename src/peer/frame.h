@@ -29,7 +29,7 @@ enum frame_kind {
 
 struct frame {
     enum frame_kind kind;
-    uint64_t id;       /* pairs an answer with its question; else 0 */
+    uint64_t id;       /* pairs an answer with its question, or numbers a FETCH; else 0 */
     struct slice body; /* decoding: points into the input */
 };
 

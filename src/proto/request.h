@@ -21,7 +21,7 @@ enum op {
     OP_RING = 8, /* the cluster map, encoded as topo/map.h says */
     OP_HEALTH = 9,
     OP_READ_INDEX = 10, /* a leader's commit index, confirmed by a quorum */
-    OP_SNAPSHOT = 11,   /* all nodes: their replicas (of shard; 0: all) write a snapshot now */
+    OP_SNAPSHOT = 11,   /* all replicas of shard (0: of all shards) write a snapshot now */
     OP_TRANSFER = 12,   /* a shard's leader hands over to the node named by key; empty: to the best */
     OP_BALANCE = 13,    /* all nodes: hand over what they lead and another one should */
     OP_REPLACE = 14,    /* the node named by key lost its data directory: it may begin anew */

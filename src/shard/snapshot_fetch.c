@@ -12,8 +12,8 @@
  *                        removed
  *
  * What can go wrong: (2) no answer, or the link is down: asked again every second, at the same offset, of
- * whoever offers the very same file last, and given up after SNAPSHOT_FETCH_STALL_MS; the answer is only slow:
- * the question keeps its number, and is not answered twice (fetch_renumber); the file is gone there:
+ * whoever offers the very same file last, and given up after SNAPSHOT_FETCH_STALL_MS; the answer is only
+ * slow: the question keeps its number, and is not answered twice (fetch_renumber); the file is gone there:
  * given up, the next offer begins anew; (3) the disk fails or is full: given up, and tried again after a
  * pause; (4) the hash or the content is not what it has to be: thrown away, counted and fetched anew; (any)
  * the leader changed and offers another file, or the replica got on without it: given up; (4 to 6) the
