@@ -14,7 +14,6 @@
 #include "dkvctl/local.h"
 #include "dkvctl/outfile.h"
 #include "dkvctl/output.h"
-#include "dkvctl/pages.h"
 #include "dkvctl/progress.h"
 #include "dkvctl/session.h"
 #include "proto/shard_view.h"
@@ -152,13 +151,15 @@ static int backup_fetch_map(struct backup *b, char near[NODE_NAME_MAX + 1])
     return 0;
 }
 
-/* A node that is down or frozen would cost a whole --timeout. Without a status all are tried. */
-static void backup_doubt_silent(struct backup *b)
+/* How many keys to expect, and whom to ask last: a node that is down or frozen would cost a whole --timeout.
+ * Without a status all are tried. */
+static void backup_look_ahead(struct backup *b)
 {
     struct status_view s = {0};
     struct reply rep;
     session_renew(b->ctl);
     if (session_status(b->ctl, &s, &rep) == DKV_OK && s.nodes != NULL) {
+        b->progress.total = status_view_keys(&s);
         for (uint32_t id = 1; id <= b->map->node_count; id++) {
             b->failed[id] = !status_view_has_node(&s, slice_str(map_node(b->map, id)->name));
         }
@@ -197,9 +198,8 @@ static int backup_all(struct backup *b)
     if (code != 0) {
         return code;
     }
-    backup_doubt_silent(b);
     progress_begin(&b->progress, b->ctl, "keys", 0, b->begun_us);
-    b->progress.total = b->progress.on ? pages_count_all(b->ctl) : 0;
+    backup_look_ahead(b);
     code = backup_shards(b, near);
     progress_wipe(&b->progress);
     return code == 0 ? backup_finish(b) : code;

@@ -81,15 +81,9 @@ void pages_fini(struct pages *p)
 uint64_t pages_count_all(struct ctl *ctl)
 {
     struct reply rep;
-    struct shard_view v;
     struct status_view s = {0};
-    uint64_t keys = 0;
     session_renew(ctl);
-    if (session_status(ctl, &s, &rep) == DKV_OK) {
-        for (uint32_t i = 0; i < s.count; i++) {
-            keys += status_view_at(&s, i, &v) ? v.keys : 0;
-        }
-    }
+    uint64_t keys = session_status(ctl, &s, &rep) == DKV_OK ? status_view_keys(&s) : 0;
     status_view_fini(&s);
     return keys;
 }

@@ -496,7 +496,7 @@ static void survey_ask_others(struct survey *s, struct node *n)
                         .cb = survey_on_reply},
             .survey = s,
         };
-        if (peers_up(node_peers(n), id) && node_forward(n, &ask->forward) == DKV_OK) {
+        if (node_forward(n, &ask->forward) == DKV_OK) {
             s->left++;
         }
     }

@@ -115,6 +115,16 @@ bool status_view_has_node(const struct status_view *s, struct slice name)
     return false;
 }
 
+uint64_t status_view_keys(const struct status_view *s)
+{
+    struct shard_view v;
+    uint64_t keys = 0;
+    for (uint32_t i = 0; i < s->count; i++) {
+        keys += status_view_at(s, i, &v) ? v.keys : 0;
+    }
+    return keys;
+}
+
 bool status_view_meta(const struct status_view *s, struct shard_view *out)
 {
     return shard_view_read(s->meta, out);

@@ -78,6 +78,9 @@ bool status_node_at(const struct pack_value *nodes, uint32_t i, struct status_no
 /* Whether that node is among those that answered. */
 bool status_view_has_node(const struct status_view *s, struct slice name);
 
+/* The keys of all its shards, as far as they are known. */
+uint64_t status_view_keys(const struct status_view *s);
+
 /* The meta group; false: the answer does not have it. */
 bool status_view_meta(const struct status_view *s, struct shard_view *out);
 

@@ -261,7 +261,7 @@ static void drift_tell(struct drift *d, struct replica *r, uint64_t now_ms)
         return;
     }
     drift_report_encode(&report, &body);
-    node_send(n, leader, FRAME_HASH, &body, true); /* lost: said again */
+    node_send(n, leader, (struct frame){.kind = FRAME_HASH}, &body, true); /* lost: said again */
 }
 
 void drift_on_hash(struct drifts *d, uint32_t from, struct slice body)

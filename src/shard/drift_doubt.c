@@ -148,7 +148,7 @@ static void doubt_plead(struct drift *d, const struct replica *r, uint64_t now_m
     d->asked++;
     if (to != 0) {
         drift_plea_encode(&plea, &body);
-        node_send(n, to, FRAME_REBUILD, &body, true); /* lost: asked again */
+        node_send(n, to, (struct frame){.kind = FRAME_REBUILD}, &body, true); /* lost: asked again */
     }
 }
 
@@ -182,7 +182,7 @@ static void doubt_offer(struct node *n, struct replica *r, uint32_t to, uint64_t
 {
     struct buf body = {0};
     if (group_describe_snapshot(replica_group(r), replica, &body)) {
-        node_send(n, to, FRAME_OFFER, &body, true);
+        node_send(n, to, (struct frame){.kind = FRAME_OFFER}, &body, true);
     }
 }
 

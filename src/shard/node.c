@@ -31,9 +31,9 @@ void node_fatal(struct node *n, enum fatal code, struct buf *why)
     buf_fini(why);
 }
 
-bool node_send(struct node *n, uint32_t to, enum frame_kind kind, struct buf *body, bool urgent)
+bool node_send(struct node *n, uint32_t to, struct frame f, struct buf *body, bool urgent)
 {
-    struct frame f = {.kind = kind, .body = buf_slice(body)};
+    f.body = buf_slice(body);
     bool sent = buf_ok(body) && peers_send(n->peers, to, &f, urgent);
     buf_fini(body);
     return sent;

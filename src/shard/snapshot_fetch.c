@@ -92,7 +92,7 @@ static bool fetch_is_wanted(const struct fetch *f)
  * one, and soon none would arrive in time. */
 static void fetch_renumber(struct snapshots *s)
 {
-    s->fetch.question = ++s->questions;
+    s->question++;
 }
 
 /* ---- giving up ---------------------------------------------------------------------------------------- */
@@ -340,11 +340,8 @@ static void fetch_ask(struct snapshots *s, uint64_t now_ms)
     };
     f->ask_ms = now_ms + SNAPSHOT_FETCH_RETRY_MS;
     snapshot_fetch_encode(&question, &body);
-    if (buf_ok(&body)) {
-        struct frame frame = {.kind = FRAME_FETCH, .id = f->question, .body = buf_slice(&body)};
-        peers_send(s->node->peers, f->source, &frame, true); /* the link is down: asked again */
-    }
-    buf_fini(&body);
+    struct frame frame = {.kind = FRAME_FETCH, .id = s->question};
+    node_send(s->node, f->source, frame, &body, true); /* lost: asked again */
 }
 
 void fetch_unheard(struct snapshots *s, uint32_t node)

@@ -261,7 +261,7 @@ struct snapshots *snapshots_new(struct node *n)
     s->disk = n->config.files;
     s->jobs = n->config.jobs;
     s->hold_bytes = n->config.snapshot_bytes == 0 ? SNAPSHOT_BYTES : n->config.snapshot_bytes;
-    s->questions = n->config.boot >> 1;
+    s->question = n->config.boot >> 1;
     s->groups = n->config.map->shard_count;
     s->marked = mem_zalloc(s->groups, sizeof *s->marked);
     s->asked = mem_zalloc(s->groups, sizeof *s->asked);

@@ -129,8 +129,7 @@ struct fetch {
     bool published; /* out of the job */
     uint64_t batch; /* of the mark */
     uint64_t began_ms;
-    uint64_t question;    /* number of the one for the next piece */
-    uint64_t ask_ms;      /* ask it, or ask it again, then */
+    uint64_t ask_ms;      /* ask for the next piece, or ask again, then */
     uint64_t not_before;  /* pace */
     uint64_t progress_ms; /* when the last piece came */
     uint64_t mended;      /* what the replica had applied at the last turn of mending; 0: there was none */
@@ -211,7 +210,7 @@ struct snapshots {
     size_t found_n;
     struct take *takes; /* newest first */
     struct fetch fetch;
-    uint64_t questions; /* the last number of one for a piece; begins elsewhere at each start */
+    uint64_t question; /* number of the one for the next piece; begins elsewhere at each start */
     struct scrub scrub;
     struct serving served[SNAPSHOT_SERVED_MAX];
     uint64_t look_ms;     /* no take begins before */
