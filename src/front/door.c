@@ -200,6 +200,22 @@ static void conn_pause(struct conn *c, bool pause)
     }
 }
 
+/* What a long request has left behind takes no more memory than it counts for. */
+static void conn_fit_input(struct conn *c)
+{
+    if (c->in.len == 0) {
+        buf_reset_within(&c->in, INPUT_BYTES_KEPT);
+    } else if (c->in.cap > INPUT_BYTES_KEPT && c->in.cap / 4 > c->in.len) {
+        struct buf rest = {0};
+        buf_put(&rest, buf_slice(&c->in));
+        buf_fini(&c->in);
+        c->in = rest;
+        if (!buf_ok(&rest)) {
+            door_break(c);
+        }
+    }
+}
+
 static void conn_on_data(struct stream *s, struct slice bytes)
 {
     struct conn *c = s->owner;
@@ -214,6 +230,8 @@ static void conn_on_data(struct stream *s, struct slice bytes)
     if (c->in.len > 0) {
         buf_put(&c->in, bytes);
         buf_consume(&c->in, conn_parse(c, buf_slice(&c->in)));
+        conn_fit_input(c); /* long requests come this way: the turn may be far from its end */
+        router_shed(c->door->router);
     } else {
         c->begun_ms = router_now(c->door->router);
         size_t used = conn_parse(c, bytes);
@@ -335,22 +353,6 @@ void door_accept(struct door *d, struct stream *s)
 }
 
 /* ---- turns -------------------------------------------------------------------------------------------- */
-
-/* What a long request has left behind takes no more memory than it counts for. */
-static void conn_fit_input(struct conn *c)
-{
-    if (c->in.len == 0) {
-        buf_reset_within(&c->in, INPUT_BYTES_KEPT);
-    } else if (c->in.cap > INPUT_BYTES_KEPT && c->in.cap / 4 > c->in.len) {
-        struct buf rest = {0};
-        buf_put(&rest, buf_slice(&c->in));
-        buf_fini(&c->in);
-        c->in = rest;
-        if (!buf_ok(&rest)) {
-            door_break(c);
-        }
-    }
-}
 
 /* Requests that waited because the connection was full. */
 static void conn_resume(struct conn *c)

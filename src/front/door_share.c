@@ -64,6 +64,7 @@ static void conn_evict(struct conn *c)
     }
     c->evicted = true;
     c->broken = true;
+    buf_fini(&c->in);
     c->stream->ops->close(c->stream, false);
     conn_count_bytes(c);
 }

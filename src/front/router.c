@@ -549,6 +549,23 @@ static bool router_is_too_full(const struct router *r, const struct router_call 
            (is_long && r->message_bytes > router_memory_part(r, NODE_PENDING_PART));
 }
 
+static void router_refuse_crowd(struct router_call *call)
+{
+    router_fail(call, DKV_LIMIT, "too many requests are waiting at this node");
+}
+
+void router_shed(struct router *r)
+{
+    while (!list_empty(&r->fresh)) {
+        struct router_call *call = CONTAINER(r->fresh.prev, struct router_call, link);
+        if (!router_is_too_full(r, call)) {
+            return;
+        }
+        list_remove(&call->link);
+        router_refuse_crowd(call);
+    }
+}
+
 static void router_run(struct router *r, struct link *list)
 {
     struct link *item;
@@ -557,7 +574,7 @@ static void router_run(struct router *r, struct link *list)
         if (r->stopped) {
             router_fail(call, call->begun ? DKV_UNKNOWN : DKV_UNAVAILABLE, "the node is shutting down");
         } else if (router_is_too_full(r, call)) {
-            router_fail(call, DKV_LIMIT, "too many requests are waiting at this node");
+            router_refuse_crowd(call);
         } else {
             router_route(call);
         }

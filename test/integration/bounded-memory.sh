@@ -21,6 +21,7 @@ flood_kb=$((32 * 1024)) # 8 MiB of answers and 1.2 MiB of input, twice that for 
 claim_kb=$((4 * 1024))  # 200 connections; each claims 4 GB
 heads_kb=$((10 * 1024)) # 200 connections, 32 KB for the head of each, and what is around it
 crowd_kb=$((128 * 1024)) # 64 MiB of answers, twice that for how buffers grow
+burst_kb=$((128 * 1024)) # 64 MiB of half-read requests, and as much of those that wait
 takes_kb=$((96 * 1024)) # 64 MiB of answers, and what is around 200 connections
 
 # A client that wants nothing but to work; the longest that it ever waited, in ms, is in its file.
@@ -111,3 +112,25 @@ patience=10s # 200 MiB in one moment are much work for a busy machine
 abuse $takes_kb hoard "$web" 200 5 "$(hex 'GET /v1/kv/big?raw HTTP/1.1\r\nHost: localhost\r\n\r\n')"
 [[ $ABUSE == *" open="[1-9]* ]] || fail "answers that nobody took were not waited for"
 node_stop n1
+
+has_few_files() { (($(find "/proc/${PIDS[n1]}/fd" -mindepth 1 2>/dev/null | wc -l) < 100)); }
+
+# 400 clients have sent so much of a value of 1 MB while the node stood still, and few turns of its loop read it all.
+burst() { # KB BYTES
+    local before grown
+    node_start n1 --max-memory 128M # anew, for what was freed stays with a process
+    wait_until 20 "the node" quiet ctl get work
+    memory_reset n1
+    before=$(memory_peak n1)
+    node_signal STOP n1
+    printf '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n%*s\r\n' "$2" '' | quiet "$BIN/abuse" claim "$client" 400 0 -
+    node_signal CONT n1
+    expect 0 ctl -t 30s get work # it is accepted behind them
+    wait_until 60 "all to be read" has_few_files
+    grown=$(($(memory_peak n1) - before))
+    say "burst of $2 bytes each: memory +$grown KB of $1"
+    ((grown <= $1)) || fail "memory grew by $grown KB during a burst; $1 are allowed"
+    node_stop n1
+}
+burst $takes_kb 999000
+burst $burst_kb 1000000
