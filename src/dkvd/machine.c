@@ -14,6 +14,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#define MEMORY_PERCENT 80u          /* at most, since the bounds of buffers grow with what is counted */
+#define MEMORY_BUFFERS (256u << 20) /* what they take however little that is; of a small machine half */
+
 #define PACE_LOOK_MS   250u
 #define PACE_BUSY_PART 4u  /* from this part of a processor on it works in batches, */
 #define PACE_REST_PART 10u /* and down to this one */
@@ -79,6 +82,17 @@ uint64_t machine_memory(const char *root)
     }
     (void)fclose(groups);
     return bytes;
+}
+
+uint64_t machine_memory_for_data(uint64_t bytes, uint64_t replicas)
+{
+    if (bytes == UINT64_MAX) {
+        return UINT64_MAX;
+    }
+    uint64_t buffers = bytes / 2 < MEMORY_BUFFERS ? bytes / 2 : MEMORY_BUFFERS;
+    uint64_t data = (bytes - buffers) / (replicas + 1) * replicas;
+    uint64_t most = bytes / 100 * MEMORY_PERCENT;
+    return data < most ? data : most;
 }
 
 uint64_t machine_files(uint64_t wanted)

@@ -59,7 +59,7 @@ static void options_rows(struct settings *s, struct arg rows[ROWS])
          "how often the replicas of a shard are compared; 0s: never", .number = &s->drift_check_ms},
         {"max-conns", 0, ARG_U64, "N", "10000", "connections of clients (*)", .number = &s->max_conns},
         {"max-memory", 0, ARG_SIZE, "SIZE", "0",
-         "over it puts are refused; 0: 80 % of the machine's memory (*)", .number = &s->max_memory},
+         "over it puts are refused; 0: up to 80 % of the machine's (*)", .number = &s->max_memory},
         {"max-key", 0, ARG_SIZE, "SIZE", "4K", "bytes of a key that is put (*)", .number = &s->max_key},
         {"max-value", 0, ARG_SIZE, "SIZE", "1M", "bytes of a value that is put (*)", .number = &s->max_value},
         {"log-level", 0, ARG_TEXT, "LEVEL", "info", "error, warn, info or debug (*)", .text = &s->log_level},
@@ -197,7 +197,7 @@ static dkv_err check_ranges(const struct check *c)
     }
     if (c->s->max_memory != 0 && c->s->max_memory < MEMORY_MIN) {
         return check_refuse(c, "max-memory",
-                            "allowed are 1M and more, or 0 for 80 % of the machine's memory");
+                            "allowed are 1M and more, or 0 for up to 80 % of the machine's memory");
     }
     if (c->s->drift_check_ms != 0 &&
         (c->s->drift_check_ms < DRIFT_CHECK_MS_LEAST || c->s->drift_check_ms > DRIFT_CHECK_MS_MOST)) {

@@ -42,7 +42,7 @@ struct settings {
     uint64_t snapshot_bytes;
     uint64_t drift_check_ms; /* 0: never */
     uint64_t max_conns;
-    uint64_t max_memory; /* 0: MEMORY_PERCENT of the machine's */
+    uint64_t max_memory; /* 0: machine_memory_for_data() */
     uint64_t max_key;
     uint64_t max_value;
 };

@@ -29,7 +29,6 @@
 #define EXIT_CONFIG 2
 #define EXIT_IN_USE 5
 
-#define MEMORY_PERCENT  80u  /* of the machine's memory, when --max-memory does not say */
 #define FILES_RESERVED  64u  /* open files that are neither a client's connection nor a link */
 #define FILES_PER_NODE  8u   /* links in both directions, and those that are just being made */
 #define FILES_STRANGERS 512u /* at the peer port, silent or refused: asked for, but no condition */
@@ -212,27 +211,30 @@ static uint32_t server_fit_conns(const struct options *o)
     return (uint32_t)fit;
 }
 
+/* Of shards with keys, at one node. */
+static uint64_t server_replicas(const struct map *map)
+{
+    uint64_t all = (uint64_t)(map->shard_count - 1) * map->shards[1].replica_count;
+    return (all + map->node_count - 1) / map->node_count;
+}
+
 static uint64_t server_fit_memory(const struct options *o)
 {
     uint64_t machine = machine_memory("");
-    if (o->settings.max_memory == 0) {
-        return machine == UINT64_MAX ? UINT64_MAX : machine / 100 * MEMORY_PERCENT;
+    uint64_t safe = machine_memory_for_data(machine, server_replicas(o->map));
+    if (o->settings.max_memory > safe) {
+        log_warn("event=memory_exceeds max_memory=%llu default=%llu machine=%llu reason=\"the kernel may end "
+                 "this process before the limit is reached\"",
+                 (unsigned long long)o->settings.max_memory, (unsigned long long)safe,
+                 (unsigned long long)machine);
     }
-    if (o->settings.max_memory > machine) {
-        log_warn("event=memory_exceeds max_memory=%llu machine=%llu reason=\"the kernel may end this process "
-                 "before the limit is reached\"",
-                 (unsigned long long)o->settings.max_memory, (unsigned long long)machine);
-    }
-    return o->settings.max_memory;
+    return o->settings.max_memory == 0 ? safe : o->settings.max_memory;
 }
 
 /* The last changes of shards count as memory, and no delete makes them fewer. */
 static void server_check_memory(const struct map *map, uint64_t limit)
 {
-    uint32_t shards = map->shard_count - 1;
-    uint64_t replicas =
-        ((uint64_t)shards * map->shards[1].replica_count + map->node_count - 1) / map->node_count;
-    uint64_t rings = 2 * replicas * events_bytes_max(shards);
+    uint64_t rings = 2 * server_replicas(map) * events_bytes_max(map->shard_count - 1);
     if (limit < rings) {
         log_warn(
             "event=memory_small max_memory=%llu last_changes=%llu reason=\"the last changes of the shards "

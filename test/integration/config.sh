@@ -131,8 +131,10 @@ expect_out OK put_bytes m 100000
 settings 'max-memory = 100M' 'max-conns = 50'
 reload 'event=reloaded note="nothing has changed"'
 
-settings 'max-memory = 1000000G' 'max-conns = 50'
-reload 'event=memory_exceeds max_memory=1073741824000000 '
+say "a limit that leaves too little of the machine's memory is taken, with a warning"
+most=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) / 100 * 81))
+settings "max-memory = ${most}K" 'max-conns = 50'
+reload "event=memory_exceeds max_memory=$((most * 1024)) default="
 
 say "one connection over --max-conns is closed at once, the others go on"
 descriptors=()

@@ -68,6 +68,23 @@ START_TEST(the_limit_of_its_control_group_counts_and_those_above_it)
 }
 END_TEST
 
+static const struct {
+    uint64_t machine_mib;
+    uint64_t replicas;
+    uint64_t data_mib;
+} shares[] = {
+    {128, 8, 56},     {512, 8, 227},     {1024, 8, 682},    {4096, 8, 3276},      {1024, 1, 384},
+    {16384, 1, 8064}, {16384, 3, 12096}, {16384, 4, 12902}, {16384, 1024, 13107},
+};
+
+START_TEST(data_leaves_room_for_buffers_and_for_one_more_shard)
+{
+    uint64_t bytes = machine_memory_for_data(shares[_i].machine_mib << 20, shares[_i].replicas);
+    ck_assert_uint_eq(bytes >> 20, shares[_i].data_mib);
+    ck_assert_uint_eq(machine_memory_for_data(UINT64_MAX, shares[_i].replicas), UINT64_MAX);
+}
+END_TEST
+
 START_TEST(the_soft_limit_of_files_rises_as_far_as_the_hard_one)
 {
     struct rlimit limit = {.rlim_cur = 50, .rlim_max = 100}; /* each test has a process of its own */
@@ -150,6 +167,8 @@ Suite *machine_suite(void)
     tcase_add_test(cases, memory_is_known_and_plausible);
     tcase_add_loop_test(cases, the_limit_of_its_control_group_counts_and_those_above_it, 0,
                         sizeof limits / sizeof limits[0]);
+    tcase_add_loop_test(cases, data_leaves_room_for_buffers_and_for_one_more_shard, 0,
+                        sizeof shares / sizeof shares[0]);
     tcase_add_test(cases, the_soft_limit_of_files_rises_as_far_as_the_hard_one);
     tcase_add_test(cases, who_is_busy_works_in_batches_until_there_is_little_to_do);
     tcase_add_test(cases, a_chosen_policy_is_left_alone);

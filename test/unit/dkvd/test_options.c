@@ -207,7 +207,7 @@ static const struct {
     {"--max-value 1e3", "--max-value: \"1e3\" is not a size such as 4096, 64K, 1M or 2G"},
     {"--max-value -1", "--max-value: \"-1\" is not a size such as 4096, 64K, 1M or 2G"},
     {"--max-memory 1023K",
-     "--max-memory: \"1023K\": allowed are 1M and more, or 0 for 80 % of the machine's memory"},
+     "--max-memory: \"1023K\": allowed are 1M and more, or 0 for up to 80 % of the machine's memory"},
     {"--max-memory 17179869184G", "--max-memory: \"17179869184G\" is not a size such as 4096, 64K, 1M or 2G"},
     {"--snapshot-bytes 1M", NULL},
     {"--snapshot-bytes 1023K", "--snapshot-bytes: \"1023K\": allowed are 1M to 1024G"},
