@@ -191,6 +191,19 @@ static void health_check_timings(struct health *h, const struct status_view *s)
     buf_fini(&what);
 }
 
+/* What only another node knows of itself, such as that it waits for a snapshot. Whatever was found before is
+ * likely its cause, and said enough. */
+static void health_check_nodes(struct health *h, const struct status_view *s)
+{
+    struct status_node node;
+    for (uint32_t i = 0; h->ok && status_node_at(s->nodes, i, &node); i++) {
+        if (node.trouble.len > 0) {
+            health_refuse_node(h, node.name, " says: ");
+            buf_put(&h->reason, node.trouble);
+        }
+    }
+}
+
 static void health_ask_shards(struct ctl *ctl, struct health *h, struct slice up)
 {
     struct reply rep;
@@ -206,6 +219,7 @@ static void health_ask_shards(struct ctl *ctl, struct health *h, struct slice up
         health_check_timings(h, &s);
     }
     health_check_shards(h, &s);
+    health_check_nodes(h, &s);
     status_view_fini(&s);
 }
 
@@ -241,7 +255,7 @@ int cmd_health(struct ctl *ctl, int argc, char **argv)
     const struct arg rows[] = {
         {.name = "cluster",
          .kind = ARG_SWITCH,
-         .help = "every node up and answering, every disk well, every shard led",
+         .help = "every node up and healthy, every shard led",
          .on = &cluster},
     };
     struct arg_input in = {.argc = argc, .argv = argv};

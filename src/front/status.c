@@ -2,6 +2,7 @@
 #include "front/status.h"
 
 #include "base/mem.h"
+#include "front/info.h"
 #include "front/router_internal.h"
 #include "proto/pack.h"
 #include "proto/shard_view.h"
@@ -213,6 +214,7 @@ struct report {
     enum disk_health disk;
     uint64_t heartbeat_ms;
     uint64_t election_ms;
+    struct buf trouble; /* why it is not healthy; empty: it is */
 };
 
 struct survey {
@@ -233,11 +235,12 @@ static void reports_put(struct buf *out, const struct map *map, const struct rep
     pack_put_array(out, count);
     for (uint32_t id = 1; id <= map->node_count; id++) {
         if (reports[id].given) {
-            pack_put_array(out, 4);
+            pack_put_array(out, 5);
             pack_put_str(out, map_node(map, id)->name);
             pack_put_str(out, disk_health_name(reports[id].disk));
             pack_put_u64(out, reports[id].heartbeat_ms);
             pack_put_u64(out, reports[id].election_ms);
+            pack_put_text(out, buf_slice(&reports[id].trouble));
         }
     }
 }
@@ -403,11 +406,12 @@ static void survey_read_reports(struct survey *s, const struct map *map, const s
     for (uint32_t i = 0; status_node_at(list, i, &said); i++) {
         const struct map_node *node = map_node_named(map, said.name);
         enum disk_health disk;
-        if (node != NULL && disk_health_named(said.disk, &disk)) {
+        if (node != NULL && !s->reports[node->id].given && disk_health_named(said.disk, &disk)) {
             s->reports[node->id] = (struct report){.given = true,
                                                    .disk = disk,
                                                    .heartbeat_ms = said.heartbeat_ms,
                                                    .election_ms = said.election_ms};
+            buf_put(&s->reports[node->id].trouble, said.trouble);
         }
     }
 }
@@ -456,6 +460,9 @@ static void survey_part_done(struct survey *s)
     } else {
         survey_answer(s);
     }
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        buf_fini(&s->reports[id].trouble);
+    }
     mem_free(s->rows);
     mem_free(s);
 }
@@ -472,10 +479,13 @@ static void survey_on_reply(struct forward *f, const struct reply *reply)
 static void survey_local(struct survey *s, struct node *n)
 {
     const struct map *map = node_map(n);
+    struct info_check check = {0};
+    info_first_failure(s->call->router, &check);
     s->reports[node_self(n)] = (struct report){.given = true,
                                                .disk = node_disk_health(n),
                                                .heartbeat_ms = node_heartbeat_ms(n),
-                                               .election_ms = s->call->router->config.election_ms};
+                                               .election_ms = s->call->router->config.election_ms,
+                                               .trouble = check.reason};
     for (uint32_t shard = META_GROUP; shard < map->shard_count; shard++) {
         struct row row = {.known = true, .shard = shard}; /* unknown to all: still listed, without a leader */
         if (row_local(n, shard, &row) || !s->call->request.forwarded) {

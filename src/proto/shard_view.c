@@ -101,7 +101,8 @@ bool status_node_at(const struct pack_value *nodes, uint32_t i, struct status_no
     return item != NULL && pack_get_bytes(pack_at(item, 0), &out->name) &&
            pack_get_bytes(pack_at(item, 1), &out->disk) &&
            pack_get_u64(pack_at(item, 2), &out->heartbeat_ms) &&
-           pack_get_u64(pack_at(item, 3), &out->election_ms);
+           pack_get_u64(pack_at(item, 3), &out->election_ms) &&
+           pack_get_bytes(pack_at(item, 4), &out->trouble);
 }
 
 bool status_view_has_node(const struct status_view *s, struct slice name)

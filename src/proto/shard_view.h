@@ -53,6 +53,7 @@ struct status_node {
     struct slice disk; /* "well", "full" or "slow" */
     uint64_t heartbeat_ms;
     uint64_t election_ms;
+    struct slice trouble; /* why it is not healthy; empty: it is */
 };
 
 /* An answer being read; all zero is a fresh one. */

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A cluster may be ill though each of its nodes is well by itself: dkvctl health --cluster tells.
+# A cluster may be ill though the node that is asked, or each of them, is well by itself: dkvctl health --cluster tells.
 source "$(dirname "$0")/../lib/cluster.sh"
 REPLICAS=1 SHARDS=1 # at n1, so n3 has nothing but its part in group 0
 cluster_init "$@"
@@ -28,3 +28,12 @@ done
 node_stop n3
 node_start n3 --election-timeout 901ms
 wait_until 30 "settings that differ, and fit, to be healthy" says n1 healthy
+
+say "what only one node knows of itself is told by the others, too"
+head -c 1000000 /dev/zero | ctl put large - >/dev/null
+node_stop n1
+node_start n1 --max-memory 1M
+tells_of_n1() { [[ $(ctl_at "$1" health --cluster) == "not healthy: $2node n1 holds "*' make room' ]]; } # NAME WORDS
+wait_until 30 "n2 to tell of it" tells_of_n1 n2 'node n1 says: '
+wait_until 30 "n1 to tell of it once" tells_of_n1 n1 ''
+[[ $(ctl_at n1 health --cluster) != *says* ]] || fail "n1 told it twice"
