@@ -158,9 +158,9 @@ static void backup_look_ahead(struct backup *b)
     struct status_view s = {0};
     struct reply rep;
     session_renew(b->ctl);
-    if (session_status(b->ctl, &s, &rep) == DKV_OK && s.nodes != NULL) {
+    if (session_status(b->ctl, &s, &rep) == DKV_OK) {
         b->progress.total = status_view_keys(&s);
-        for (uint32_t id = 1; id <= b->map->node_count; id++) {
+        for (uint32_t id = 1; s.nodes != NULL && id <= b->map->node_count; id++) {
             b->failed[id] = !status_view_has_node(&s, slice_str(map_node(b->map, id)->name));
         }
     }

@@ -2,6 +2,7 @@
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
 #include "dkvctl/session.h"
+#include "proto/pack.h"
 #include "proto/shard_view.h"
 
 #include <inttypes.h>
@@ -77,22 +78,14 @@ static void status_print(const struct ctl *ctl, const struct status_view *s)
 /* A node that is cut off finds no leaders, however well the others are. */
 static void status_note_silence(const struct ctl *ctl, const struct status_view *s)
 {
-    struct shard_view v;
-    for (uint32_t i = 0; s->nodes != NULL && status_view_at(s, i, &v); i++) {
-        size_t heard = 0;
-        for (size_t j = 0; j < v.replica_count; j++) {
-            heard += status_view_has_node(s, v.replicas[j]);
-        }
-        if (!v.leads && heard <= v.replica_count / 2) {
-            struct buf asked = {0};
-            text_escape(s->node, NODE_NAME_MAX, &asked);
-            out_note(ctl,
-                     "status: %s hears %zu of shard %" PRIu64
-                     "'s %zu nodes; if it is cut off, others know better",
-                     buf_text(&asked), heard, v.id, v.replica_count);
-            buf_fini(&asked);
-            return;
-        }
+    uint32_t heard = 0;
+    if (pack_get_array(s->nodes, &heard) && heard <= s->node_count / 2) {
+        struct buf asked = {0};
+        out_put_detail(s->node, &asked);
+        out_note(ctl,
+                 "status: %s hears %" PRIu32 " of %" PRIu64 " nodes; if it is cut off, others know better",
+                 buf_text(&asked), heard, s->node_count);
+        buf_fini(&asked);
     }
 }
 

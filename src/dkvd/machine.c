@@ -90,7 +90,8 @@ uint64_t machine_memory_for_data(uint64_t bytes, uint64_t replicas)
         return UINT64_MAX;
     }
     uint64_t buffers = bytes / 2 < MEMORY_BUFFERS ? bytes / 2 : MEMORY_BUFFERS;
-    uint64_t data = (bytes - buffers) / (replicas + 1) * replicas;
+    uint64_t rest = bytes - buffers;
+    uint64_t data = replicas == 0 ? rest : rest / (replicas + 1) * replicas;
     uint64_t most = bytes / 100 * MEMORY_PERCENT;
     return data < most ? data : most;
 }

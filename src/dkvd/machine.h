@@ -9,9 +9,9 @@
  * is less. UINT64_MAX: unknown. root: where /proc and /sys are; "", but for tests. */
 uint64_t machine_memory(const char *root);
 
-/* How much of so many bytes a node with so many replicas, one or more, may count (--max-memory). The rest is
- * for what it does not count: buffers, and the second copy of one shard while its snapshot is written or
- * taken over (doc/notes/backpressure.md). UINT64_MAX stays that. */
+/* How much of so many bytes a node with so many replicas may count (--max-memory). The rest is for what it
+ * does not count: buffers, and the second copy of one shard while its snapshot is written or taken over
+ * (doc/notes/backpressure.md). UINT64_MAX stays that. */
 uint64_t machine_memory_for_data(uint64_t bytes, uint64_t replicas);
 
 /* Raise the process's own limit of open files, as far as the hard limit lets it, so that wanted may be open.

@@ -211,17 +211,20 @@ static uint32_t server_fit_conns(const struct options *o)
     return (uint32_t)fit;
 }
 
-/* Of shards with keys, at one node. */
-static uint64_t server_replicas(const struct map *map)
+/* Of shards with keys, at this node. */
+static uint64_t server_replicas(const struct options *o)
 {
-    uint64_t all = (uint64_t)(map->shard_count - 1) * map->shards[1].replica_count;
-    return (all + map->node_count - 1) / map->node_count;
+    uint64_t n = 0;
+    for (uint32_t shard = 1; shard < o->map->shard_count; shard++) {
+        n += map_replica_on(map_shard(o->map, shard), o->self) != NULL;
+    }
+    return n;
 }
 
 static uint64_t server_fit_memory(const struct options *o)
 {
     uint64_t machine = machine_memory("");
-    uint64_t safe = machine_memory_for_data(machine, server_replicas(o->map));
+    uint64_t safe = machine_memory_for_data(machine, server_replicas(o));
     if (o->settings.max_memory > safe) {
         log_warn("event=memory_exceeds max_memory=%llu default=%llu machine=%llu reason=\"the kernel may end "
                  "this process before the limit is reached\"",
@@ -232,9 +235,9 @@ static uint64_t server_fit_memory(const struct options *o)
 }
 
 /* The last changes of shards count as memory, and no delete makes them fewer. */
-static void server_check_memory(const struct map *map, uint64_t limit)
+static void server_check_memory(const struct options *o, uint64_t limit)
 {
-    uint64_t rings = 2 * server_replicas(map) * events_bytes_max(map->shard_count - 1);
+    uint64_t rings = 2 * server_replicas(o) * events_bytes_max(o->map->shard_count - 1);
     if (limit < rings) {
         log_warn(
             "event=memory_small max_memory=%llu last_changes=%llu reason=\"the last changes of the shards "
@@ -253,7 +256,7 @@ static void server_limit(struct server *s, uint32_t conns)
         .value = (uint32_t)settings->max_value,
         .memory = server_fit_memory(s->options),
     };
-    server_check_memory(s->options->map, limits.memory);
+    server_check_memory(s->options, limits.memory);
     router_set_limits(s->router, &limits);
     router_set_log(s->router, settings->log_requests, settings->slow_ms);
     door_set_conns_max(s->door, conns);

@@ -203,6 +203,9 @@ static void conn_pause(struct conn *c, bool pause)
 /* What a long request has left behind takes no more memory than it counts for. */
 static void conn_fit_input(struct conn *c)
 {
+    if (!buf_ok(&c->in)) {
+        return; /* bytes are missing, and that must not be forgotten */
+    }
     if (c->in.len == 0) {
         buf_reset_within(&c->in, INPUT_BYTES_KEPT);
     } else if (c->in.cap > INPUT_BYTES_KEPT && c->in.cap / 4 > c->in.len) {

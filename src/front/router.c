@@ -556,7 +556,7 @@ static void router_refuse_crowd(struct router_call *call)
 
 void router_shed(struct router *r)
 {
-    while (!list_empty(&r->fresh)) {
+    while (!list_empty(&r->fresh) && !r->stopped) {
         struct router_call *call = CONTAINER(r->fresh.prev, struct router_call, link);
         if (!router_is_too_full(r, call)) {
             return;

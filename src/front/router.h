@@ -122,8 +122,8 @@ uint64_t router_memory_part(const struct router *r, uint32_t part);
  * NODE_PENDING_PART: DKV_LIMIT. */
 void router_submit(struct router *r, struct router_call *call);
 
-/* Refuse the newest calls now, instead of in the next turn, while there are too many: one turn may read a long
- * request from each of thousands of clients. Their callbacks fire within. */
+/* Refuse the newest calls now, instead of in the next turn, while there are too many: one turn may read a
+ * long request from each of thousands of clients. Their callbacks fire within. */
 void router_shed(struct router *r);
 
 /* For doors: a client gets this answer to that call of its. For metrics and log. */

@@ -257,9 +257,11 @@ static void survey_answer(struct survey *s)
     for (uint32_t i = 1; i < map->shard_count; i++) {
         count += rows[i].known;
     }
-    pack_put_map(&body, rows[META_GROUP].known ? 5 : 4);
+    pack_put_map(&body, rows[META_GROUP].known ? 6 : 5);
     pack_put_str(&body, "nodes");
     reports_put(&body, map, s->reports);
+    pack_put_str(&body, "of");
+    pack_put_u64(&body, map->node_count);
     pack_put_str(&body, "epoch");
     pack_put_u64(&body, map->epoch);
     pack_put_str(&body, "node");

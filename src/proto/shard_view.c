@@ -20,6 +20,9 @@ dkv_err status_view_read(struct status_view *s, const struct reply *rep)
     s->shards = pack_find(root, "shards");
     s->meta = pack_find(root, "meta");
     s->nodes = pack_find(root, "nodes"); /* a node of an older version says nothing of them */
+    if (!pack_get_u64(pack_find(root, "of"), &s->node_count)) {
+        s->node_count = 0;
+    }
     if (!pack_get_bytes(pack_find(root, "node"), &s->node)) {
         s->node = rep->node;
     }
@@ -98,11 +101,13 @@ bool status_view_at(const struct status_view *s, uint32_t i, struct shard_view *
 bool status_node_at(const struct pack_value *nodes, uint32_t i, struct status_node *out)
 {
     const struct pack_value *item = nodes == NULL ? NULL : pack_at(nodes, i);
+    if (!pack_get_bytes(pack_at(item, 4), &out->trouble)) {
+        out->trouble = (struct slice){0}; /* a node of an older version tells none */
+    }
     return item != NULL && pack_get_bytes(pack_at(item, 0), &out->name) &&
            pack_get_bytes(pack_at(item, 1), &out->disk) &&
            pack_get_u64(pack_at(item, 2), &out->heartbeat_ms) &&
-           pack_get_u64(pack_at(item, 3), &out->election_ms) &&
-           pack_get_bytes(pack_at(item, 4), &out->trouble);
+           pack_get_u64(pack_at(item, 3), &out->election_ms);
 }
 
 bool status_view_has_node(const struct status_view *s, struct slice name)

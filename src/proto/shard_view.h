@@ -62,6 +62,7 @@ struct status_view {
     const struct pack_value *shards;
     const struct pack_value *meta;
     const struct pack_value *nodes; /* for status_node_at() */
+    uint64_t node_count;            /* of the cluster; 0: not told */
     uint32_t count;
     uint64_t epoch;
     struct slice node; /* who gathered it */

@@ -71,7 +71,7 @@ static bool serve_send(struct snapshots *s, uint32_t to, const struct snapshot_p
 {
     struct buf body = {0};
     snapshot_piece_encode(p, &body);
-    return node_send(s->node, to, (struct frame){.kind = FRAME_PIECE}, &body, false); /* lost: it asks again */
+    return node_send(s->node, to, (struct frame){.kind = FRAME_PIECE}, &body, false); /* lost: asked again */
 }
 
 static void serve_refuse(struct snapshots *s, uint32_t to, const struct snapshot_fetch *f)

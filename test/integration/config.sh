@@ -132,7 +132,7 @@ settings 'max-memory = 100M' 'max-conns = 50'
 reload 'event=reloaded note="nothing has changed"'
 
 say "a limit that leaves too little of the machine's memory is taken, with a warning"
-most=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) / 100 * 81))
+most=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) * 81 / 100))
 settings "max-memory = ${most}K" 'max-conns = 50'
 reload "event=memory_exceeds max_memory=$((most * 1024)) default="
 

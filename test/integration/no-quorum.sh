@@ -11,6 +11,8 @@ expect_out OK ctl put "$key" before
 # The survivor has certainly applied it once it has served it itself.
 expect_out before ctl_at "$survivor" get "$key"
 node_kill n1
+expect 0 ctl_at "$survivor" status
+[[ $ERR != *'cut off'* ]] || fail "with a majority, status says: $ERR"
 node_kill n3
 
 say "stale reads work without any quorum"
@@ -34,7 +36,7 @@ expect 9 ctl_at "$survivor" -t 2s health
 missing='(missing: n1, n3)'
 [[ $OUT == "not healthy: only 1 of 3 nodes can be reached $missing" ]] || fail "health says: $OUT"
 expect 0 ctl_at "$survivor" status
-[[ $ERR == *"n2 hears 1 of shard 1's 3 nodes; if it is cut off"* ]] || fail "status says: $ERR"
+[[ $ERR == *"n2 hears 1 of 3 nodes; if it is cut off"* ]] || fail "status says: $ERR"
 expect 5 ctl_at "$survivor" -t 1s put "$key" after
 [[ $ERR == *"no leader that can be reached $missing"* ]] || fail "the refusal says: $ERR"
 complaints() { grep -cF "event=unhealthy reason=\"only 1 of 3 nodes can be reached $missing\"" "$DIR/$survivor.log"; }
