@@ -131,6 +131,9 @@ expect_out OK put_bytes m 100000
 settings 'max-memory = 100M' 'max-conns = 50'
 reload 'event=reloaded note="nothing has changed"'
 
+settings 'max-memory = 1000000G' 'max-conns = 50'
+reload 'event=memory_exceeds max_memory=1073741824000000 '
+
 say "a limit that leaves too little of the machine's memory is taken, with a warning"
 most=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) * 81 / 100))
 settings "max-memory = ${most}K" 'max-conns = 50'
