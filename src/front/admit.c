@@ -144,11 +144,11 @@ void admit_note_memory(struct router *r, uint64_t used)
     }
 }
 
-static void admit_explain_memory(const struct router *r, uint64_t used, struct buf *why)
+static void admit_explain_memory(const char *node, uint64_t used, uint64_t max, struct buf *why)
 {
     buf_printf(
         why, "node %s holds %llu bytes and may hold %llu (--max-memory): puts are refused, deletes make room",
-        node_name(r->config.node), (unsigned long long)used, (unsigned long long)r->config.limits.memory);
+        node, (unsigned long long)used, (unsigned long long)max);
 }
 
 void admit_look_at_memory(const struct router *r, struct buf *why)
@@ -156,7 +156,7 @@ void admit_look_at_memory(const struct router *r, struct buf *why)
     uint64_t used = router_memory(r);
     /* The put that would go over the limit is refused, so a full node mostly stays just below it. */
     if (used + r->refused_bytes > r->config.limits.memory) {
-        admit_explain_memory(r, used, why);
+        admit_explain_memory(node_name(r->config.node), used, r->config.limits.memory, why);
     }
 }
 
@@ -202,7 +202,7 @@ static bool admit_spares_lock(const struct router *r, struct replica *replica)
 /* Only writes make a shard forget answers, several each. Where those fill the memory, refusing all writes
  * would keep it full for ever. So while some are due, the limit is higher by what they take if all shards are
  * like this one; for a write that adds more than it lets go, by a sixteenth at most. */
-static uint64_t admit_leeway(const struct router_call *call, struct replica *replica)
+static uint64_t admit_leeway(const struct router_call *call, struct replica *replica, uint64_t max)
 {
     const struct router *r = call->router;
     const struct request *q = &call->request;
@@ -210,7 +210,37 @@ static uint64_t admit_leeway(const struct router_call *call, struct replica *rep
     uint64_t answers =
         state_answers_memory_if_due(replica_state(replica), log_time) * node_replica_count(r->config.node);
     bool is_small = q->key.len + q->value.len <= LEEWAY_WRITE_BYTES && !q->want_previous && q->op != OP_TXN;
-    return is_small || answers < r->config.limits.memory / 16 ? answers : r->config.limits.memory / 16;
+    return is_small || answers < max / 16 ? answers : max / 16;
+}
+
+static bool admit_memory_here(struct router_call *call, struct replica *replica)
+{
+    struct router *r = call->router;
+    uint64_t max = r->config.limits.memory;
+    uint64_t used = router_memory(r); /* this write is counted in it */
+    bool full = used > max && used - max > admit_leeway(call, replica, max);
+    admit_note_memory(r, used);
+    r->refused_bytes = full ? call->bytes : 0;
+    if (full) {
+        struct buf why = {0};
+        admit_explain_memory(node_name(r->config.node), used - call->bytes, max, &why);
+        admit_refuse(call, DKV_LIMIT, &why);
+    }
+    return !full;
+}
+
+/* The others know nothing yet of the writes that wait here. */
+static bool admit_memory_elsewhere(struct router_call *call, struct replica *replica)
+{
+    const struct node *n = call->router->config.node;
+    struct node_excess e = node_excess_elsewhere(n, call->shard, call->router->pending_bytes);
+    bool full = e.bytes > 0 && e.bytes > admit_leeway(call, replica, e.max);
+    if (full) {
+        struct buf why = {0};
+        admit_explain_memory(map_node(node_map(n), e.node)->name, e.used, e.max, &why);
+        admit_refuse(call, DKV_LIMIT, &why);
+    }
+    return !full;
 }
 
 bool admit_memory(struct router_call *call, struct replica *replica)
@@ -221,17 +251,7 @@ bool admit_memory(struct router_call *call, struct replica *replica)
     if (!admit_is_adding(q) && !adds_lock) {
         return true;
     }
-    uint64_t used = router_memory(r); /* this write is counted in it */
-    bool full =
-        used > r->config.limits.memory && used - r->config.limits.memory > admit_leeway(call, replica);
-    admit_note_memory(r, used);
-    r->refused_bytes = full ? call->bytes : 0;
-    if (full) {
-        struct buf why = {0};
-        admit_explain_memory(r, used - call->bytes, &why);
-        admit_refuse(call, DKV_LIMIT, &why);
-    }
-    return !full;
+    return admit_memory_here(call, replica) && admit_memory_elsewhere(call, replica);
 }
 
 bool admit_disk(struct router_call *call, struct replica *replica)

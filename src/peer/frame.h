@@ -25,6 +25,7 @@ enum frame_kind {
     FRAME_REBUILD = 13,    /* a replica in doubt asks for a snapshot */
     FRAME_OFFER = 14,      /* body: a message of repl/message.h, of kind snapshot: fetch this one */
     FRAME_HTTP = 15,       /* body: host:port where the sender's HTTP is to be found */
+    FRAME_MEMORY = 16,     /* what the sender holds, and may hold (shard/headroom.h) */
 };
 
 struct frame {

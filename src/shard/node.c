@@ -1,6 +1,7 @@
 /* node.c - see node.h. Start-up is in node_start.c, joining in node_join.c, the map in node_map.c, read
  * rounds in rounds.c, the members of groups in reconcile.c, leaders in balance.c, full and slow disks in
- * node_disk.c, full links in node_flow.c, entries that take long in applying.c. */
+ * node_disk.c, full links in node_flow.c, the memory of others in headroom.c, entries that take long in
+ * applying.c. */
 #include "shard/node_internal.h"
 
 #include "base/deadline.h"
@@ -156,6 +157,9 @@ void node_on_frame(void *ctx, uint32_t from, const struct frame *f)
         break;
     case FRAME_OFFER:
         drift_on_offer(n->drifts, from, f->body);
+        break;
+    case FRAME_MEMORY:
+        headroom_hear(n, from, f->body);
         break;
     case FRAME_HELLO:
     case FRAME_WELCOME:
@@ -387,6 +391,7 @@ void node_turn(struct node *n)
         room_turn(n, now_ms);
         drifts_turn(n->drifts, now_ms);
         node_turn_replicas(n, now_ms);
+        headroom_turn(n, now_ms);
         rounds_turn(n, now_ms);
         snapshots_turn(n->snapshots, now_ms);
         node_sweep(n, now_ms);
@@ -415,6 +420,7 @@ uint64_t node_deadline(const struct node *n)
     if (n->state == NODE_VOTING) {
         at = deadline_earlier(at, node_disk_deadline(n));
         at = deadline_earlier(at, node_flow_is_due(n) || applying_is_spent(&n->applying) ? 0 : UINT64_MAX);
+        at = deadline_earlier(at, headroom_deadline(n));
         at = deadline_earlier(at, drifts_deadline(n->drifts));
         at = deadline_earlier(at, snapshots_deadline(n->snapshots));
     }

@@ -212,6 +212,16 @@ uint64_t node_memory(const struct node *n);
 /* So much of it there may be, UINT64_MAX for no limit: nearing that, a snapshot makes room early. */
 void node_limit_memory(struct node *n, uint64_t bytes);
 
+/* Which other node with a replica of that shard would so many bytes more take furthest beyond what leaders
+ * allow it (shard/headroom.h)? */
+struct node_excess {
+    uint64_t bytes; /* by so many; 0: none, and the rest means nothing */
+    uint32_t node;
+    uint64_t used; /* as it has said last */
+    uint64_t max;
+};
+struct node_excess node_excess_elsewhere(const struct node *n, uint32_t shard, uint64_t bytes);
+
 /* Is the disk fit for leading (shard/node_disk.h)? Why it is not, in words; nothing if it is. */
 enum disk_health { DISK_WELL, DISK_FULL, DISK_SLOW };
 const char *disk_health_name(enum disk_health health);            /* "well", "full", "slow" */

@@ -4,6 +4,7 @@
 
 #include "shard/applying.h"
 #include "shard/balance.h"
+#include "shard/headroom.h"
 #include "shard/join.h"
 #include "shard/leadership.h"
 #include "shard/maps.h"
@@ -85,6 +86,7 @@ struct node {
     struct snapshots *snapshots;
     struct drifts *drifts;
     struct node_disk health; /* of the disk */
+    struct headroom headroom;
     struct applying applying;
     struct peer_identity identity;
     struct join join;

@@ -17,7 +17,7 @@ struct frame_faults {
     uint32_t later; /* behind others of the same or of a later write */
 };
 
-#define FRAME_KINDS 16u
+#define FRAME_KINDS 17u
 
 /* One direction of one connection. All zero is a new one. */
 struct frame_road {

@@ -26,6 +26,7 @@ test_front_SOURCES = \
 	test/unit/front/test_finds.c \
 	test/unit/front/test_flood.c \
 	test/unit/front/test_follower.c \
+	test/unit/front/test_headroom.c \
 	test/unit/front/test_http.c \
 	test/unit/front/test_http_head.c \
 	test/unit/front/test_http_watch.c \

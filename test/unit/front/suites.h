@@ -18,6 +18,7 @@ Suite *finds_suite(void);
 Suite *applying_suite(void);
 Suite *flood_suite(void);
 Suite *follower_suite(void);
+Suite *headroom_suite(void);
 Suite *many_suite(void);
 Suite *metrics_suite(void);
 Suite *moments_suite(void);

@@ -667,7 +667,7 @@ START_TEST(a_frame_that_makes_no_sense_is_counted_or_ignored)
     } cases[] = {
         {FRAME_RAFT, 0, 3, 1},           {FRAME_READ_ROUND, 0, 37, 1}, {FRAME_READ_ANSWER, 0, 30, 1},
         {FRAME_HTTP, 0, 3, 1},           {FRAME_HTTP, 0, 512, 1},      {FRAME_REPLY, 0, 3, 0},
-        {FRAME_REPLY, UINT32_MAX, 3, 0},
+        {FRAME_REPLY, UINT32_MAX, 3, 0}, {FRAME_MEMORY, 0, 15, 1},     {FRAME_MEMORY, 0, 17, 1},
     };
     struct world *w = running(3, 1);
     struct node *n = w->hosts[1].node;
