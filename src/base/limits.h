@@ -125,6 +125,9 @@
 #define NODE_GATHERED_PART  8u          /* for answers that scans and mgets are putting together */
 #define NODE_PART_BYTES_MIN (64u << 20) /* no part is less */
 
+/* Groups led at a node share JOURNAL_BACKLOG_BYTES of entries in flight; this part of it each has anyway. */
+#define NODE_INFLIGHT_OWN_PART 256u
+
 /* journal */
 #define SEGMENT_BYTES         (16u << 20)
 #define BATCH_BYTES_MAX       (8u << 20)

@@ -38,7 +38,7 @@ void headroom_turn(struct node *n, uint64_t now_ms)
 
 uint64_t headroom_deadline(const struct node *n)
 {
-    return n->headroom.tell_ms;
+    return n->memory_max == UINT64_MAX ? UINT64_MAX : n->headroom.tell_ms; /* to forget, any turn will do */
 }
 
 void headroom_hear(struct node *n, uint32_t from, struct slice body)

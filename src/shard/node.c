@@ -284,7 +284,9 @@ static void node_turn_replica(struct node *n, struct seat *seat, uint64_t now_ms
         replica_tick(r, now_ms);
         reconcile_turn(n, seat, now_ms);
     }
-    replica_turn(r, now_ms);
+    /* As much may wait for the disks of others as for this one. More would only time out in the log, where
+     * it cannot be taken back, and fill the memory of nodes that know nothing of it yet. */
+    replica_turn(r, now_ms, n->inflight >= n->config.backlog_bytes);
     *due_ms = replica_deadline(r);
     snapshots_strip(n->snapshots, r);
     n->memory -= seat->memory;
@@ -293,6 +295,9 @@ static void node_turn_replica(struct node *n, struct seat *seat, uint64_t now_ms
     n->shed -= seat->shed;
     seat->shed = group_log_shed(replica_group(r));
     n->shed += seat->shed;
+    n->inflight -= seat->inflight;
+    seat->inflight = replica_inflight(r);
+    n->inflight += seat->inflight;
 }
 
 static void node_turn_replicas(struct node *n, uint64_t now_ms)

@@ -23,7 +23,8 @@ struct seat {
     uint64_t offered;     /* index of the last snapshot that a leader offered it */
     uint64_t owed;        /* the last commit index that a leader told it while applying had paused */
     uint64_t memory;      /* of the replica, at its last turn, */
-    uint64_t shed;        /* and what was stripped off its log then */
+    uint64_t shed;        /* what was stripped off its log then, */
+    uint64_t inflight;    /* and replica_inflight() */
     uint64_t round_at_ms; /* when the last read round began, */
     uint64_t round_lost_ms;    /* and when it is given up */
     uint64_t close;            /* a standby that was close at the last look (reconcile.h); 0: none */
@@ -127,6 +128,7 @@ struct node {
     uint64_t memory;       /* of all replicas, each at its last turn, */
     uint64_t memory_max;   /* and what it may be; UINT64_MAX: no limit */
     uint64_t shed;         /* of all their logs, likewise */
+    uint64_t inflight;     /* of all seats, likewise */
     uint64_t sweep_ms;     /* next look at waiting requests; UINT64_MAX: nothing waits */
     struct entry *entries; /* APPEND_ENTRIES_MAX, for decoding one message */
     struct buf body;       /* of the frame being made */

@@ -169,8 +169,12 @@ void replica_release(struct replica *r, uint64_t now_ms, uint64_t to);
 void replica_tick(struct replica *r, uint64_t now_ms); /* at its deadline */
 uint64_t replica_deadline(const struct replica *r);    /* the same until the next event */
 
-/* End of a loop turn: propose what was queued. */
-void replica_turn(struct replica *r, uint64_t now_ms);
+/* End of a loop turn: propose what was queued. With is_sparing, only while no more than a
+ * NODE_INFLIGHT_OWN_PART of backlog_bytes is in flight; the rest waits for that to commit. */
+void replica_turn(struct replica *r, uint64_t now_ms, bool is_sparing);
+
+/* Bytes of commands that it leads and has not committed. */
+uint64_t replica_inflight(const struct replica *r);
 
 /* Answer what is past its deadline. Linear in what waits. */
 void replica_sweep(struct replica *r, uint64_t now_ms);

@@ -325,13 +325,21 @@ static bool replica_propose(struct replica *r, uint64_t now_ms)
 
 /* ---- turns and deadlines ------------------------------------------------------------------------------- */
 
-static bool replica_may_propose(const struct replica *r)
+uint64_t replica_inflight(const struct replica *r)
 {
+    return r->status.role == ROLE_LEADER ? group_tail_bytes(r->group) : 0;
+}
+
+static bool replica_may_propose(const struct replica *r, bool is_sparing)
+{
+    if (is_sparing && replica_inflight(r) > r->config.backlog_bytes / NODE_INFLIGHT_OWN_PART) {
+        return false;
+    }
     return r->status.ready && !r->status.transferring && !replica_is_choked(r) &&
            r->status.applied >= r->overdue;
 }
 
-void replica_turn(struct replica *r, uint64_t now_ms)
+void replica_turn(struct replica *r, uint64_t now_ms, bool is_sparing)
 {
     bool any = false;
     if (r->changed) {
@@ -353,7 +361,7 @@ void replica_turn(struct replica *r, uint64_t now_ms)
             replica_expire_backlog(r, now_ms);
         }
     }
-    while (!list_empty(&r->queue) && replica_may_propose(r) && replica_propose(r, now_ms)) {
+    while (!list_empty(&r->queue) && replica_may_propose(r, is_sparing) && replica_propose(r, now_ms)) {
         any = true;
     }
     if (any) {

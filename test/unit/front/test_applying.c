@@ -189,11 +189,11 @@ static void check_health(uint32_t node, const char *reason)
 /* Or it could be elected, and the shard would stand still until it had applied all. */
 START_TEST(the_log_of_a_slow_follower_falls_behind_with_its_state)
 {
-    enum { ROUNDS = 2 * APPLY_BEHIND_ENTRIES / WRITES };
     uint32_t follower = leave_behind();
     uint32_t leader = world_leader(w, 1);
     check_health(follower, "");
-    for (unsigned round = 0; round < ROUNDS; round++) {
+    while (status(follower)->applied + APPLY_BEHIND_ENTRIES * 3 / 2 > status(leader)->commit) {
+        ck_assert_uint_lt(status(leader)->commit, 8 * (uint64_t)APPLY_BEHIND_ENTRIES);
         for (unsigned i = 0; i < WRITES; i++) {
             submit(i, leader, swap(1));
         }

@@ -333,6 +333,49 @@ START_TEST(a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with)
 }
 END_TEST
 
+/* Three nodes, of which the first leads every third shard, and the others store nothing for a moment. */
+START_TEST(leaders_at_a_node_share_a_bound_of_entries_in_flight_and_each_has_some)
+{
+    enum { BACKLOG = 32 << 10, LED = 4, ROUNDS = 12, VALUE_BYTES = 4000 };
+    static const uint8_t value[VALUE_BYTES];
+    static struct asked puts[ROUNDS][LED];
+    char keys[LED][16];
+    world = world_new(11, 3, 3, 3 * LED);
+    world->backlog_bytes = BACKLOG;
+    for (uint32_t id = 1; id <= 3; id++) {
+        world_start(world, id);
+    }
+    pass_ms(world, 10000);
+    world->hosts[2].write_ms = world->hosts[3].write_ms = 90;
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        for (uint32_t k = 0; k < LED; k++) {
+            struct request p = put(key_in(world, 1 + 3 * k, keys[k]), "");
+            p.value = slice_of(value, sizeof value);
+            if (k > 0 || i == ROUNDS - 1) { /* the first shard comes late */
+                ask_begin(world, 1, p, &puts[i][k]);
+            }
+        }
+        pass_ms(world, 5);
+    }
+    uint64_t sum = 0;
+    for (uint32_t k = 0; k < LED; k++) {
+        uint64_t bytes = replica_inflight(world_replica(world, 1, 1 + 3 * k));
+        ck_assert_uint_gt(bytes, VALUE_BYTES);
+        sum += bytes;
+    }
+    ck_assert_uint_gt(sum, BACKLOG);
+    ck_assert_uint_lt(sum, BACKLOG + 3 * VALUE_BYTES);
+    world->hosts[2].write_ms = world->hosts[3].write_ms = 0;
+    pass_ms(world, 1000);
+    for (uint32_t k = 0; k < LED; k++) {
+        ck_assert(puts[ROUNDS - 1][k].done);
+        ck_assert_int_eq(puts[ROUNDS - 1][k].reply.err, DKV_OK);
+    }
+    ck_assert_uint_eq(world->hosts[1].node->inflight, 0);
+    world_free(world);
+}
+END_TEST
+
 Suite *flood_suite(void)
 {
     Suite *s = suite_create("flood");
@@ -355,6 +398,10 @@ Suite *flood_suite(void)
     tcase_add_test(t, snapshots_of_several_shards_write_about_as_much_as_the_log);
     tcase_add_test(t, the_snapshot_of_an_idle_shard_leaves_no_long_log_in_memory);
     tcase_add_test(t, a_snapshot_leaves_the_log_that_a_follower_is_catching_up_with);
+    suite_add_tcase(s, t);
+    t = tcase_create("three nodes");
+    tcase_set_timeout(t, 60);
+    tcase_add_test(t, leaders_at_a_node_share_a_bound_of_entries_in_flight_and_each_has_some);
     suite_add_tcase(s, t);
     return s;
 }

@@ -71,7 +71,7 @@ static unsigned fill(void)
     unsigned n = 0;
     for (unsigned before = 1; n != before; pass_ms(world, 2000)) {
         for (before = n; call(OP_PUT, 1, n) == DKV_OK; n++) {
-            ck_assert_uint_lt(used(small), SMALL_BYTES + SMALL_BYTES / 16);
+            ck_assert_uint_lt(used(small), SMALL_BYTES + SMALL_BYTES / 8); /* it may lag, and tell late */
         }
         ck_assert_int_eq(answer.reply.err, DKV_LIMIT);
     }

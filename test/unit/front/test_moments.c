@@ -431,7 +431,7 @@ START_TEST(a_write_outside_its_time_gets_no_entry)
         writes[i].write.command.id = (struct write_id){
             .client = {1}, .sequence = i + 1, .lowest_unanswered = 1, .not_after = not_after[i]};
     }
-    replica_turn(r, w->now_ms);
+    replica_turn(r, w->now_ms, false);
     pass_ms(w, 100);
     for (size_t i = 0; i < 5; i++) {
         ck_assert_int_eq(writes[i].err, i < 3 ? DKV_TOO_LATE : DKV_OK);
@@ -462,7 +462,7 @@ START_TEST(a_leader_in_doubt_proposes_no_write)
     replica_set_doubt(r, true);
     ck_assert_int_eq(queued.err, DKV_NOT_LEADER);
     write_at(r, &queued);
-    replica_turn(r, w->now_ms);
+    replica_turn(r, w->now_ms, false);
     ck_assert_int_eq(queued.err, DKV_NOT_LEADER);
     world_free(w);
 }
