@@ -157,6 +157,7 @@ static void health_check_shards(struct health *h, const struct status_view *s)
     }
 }
 
+/* Each is named, also beside other trouble, whose cause it may be: health_check_nodes() would keep silent. */
 static void health_check_disks(struct health *h, const struct status_view *s)
 {
     struct status_node node;

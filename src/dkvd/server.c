@@ -211,20 +211,10 @@ static uint32_t server_fit_conns(const struct options *o)
     return (uint32_t)fit;
 }
 
-/* Of shards with keys, at this node. */
-static uint64_t server_replicas(const struct options *o)
-{
-    uint64_t n = 0;
-    for (uint32_t shard = 1; shard < o->map->shard_count; shard++) {
-        n += map_replica_on(map_shard(o->map, shard), o->self) != NULL;
-    }
-    return n;
-}
-
-static uint64_t server_fit_memory(const struct options *o)
+static uint64_t server_fit_memory(const struct options *o, uint64_t replicas)
 {
     uint64_t machine = machine_memory("");
-    uint64_t safe = machine_memory_for_data(machine, server_replicas(o));
+    uint64_t safe = machine_memory_for_data(machine, replicas);
     if (o->settings.max_memory > safe) {
         log_warn("event=memory_exceeds max_memory=%llu default=%llu machine=%llu reason=\"the kernel may end "
                  "this process before the limit is reached\"",
@@ -235,9 +225,9 @@ static uint64_t server_fit_memory(const struct options *o)
 }
 
 /* The last changes of shards count as memory, and no delete makes them fewer. */
-static void server_check_memory(const struct options *o, uint64_t limit)
+static void server_check_memory(const struct options *o, uint64_t replicas, uint64_t limit)
 {
-    uint64_t rings = 2 * server_replicas(o) * events_bytes_max(o->map->shard_count - 1);
+    uint64_t rings = 2 * replicas * events_bytes_max(o->map->shard_count - 1);
     if (limit < rings) {
         log_warn(
             "event=memory_small max_memory=%llu last_changes=%llu reason=\"the last changes of the shards "
@@ -251,12 +241,13 @@ static void server_check_memory(const struct options *o, uint64_t limit)
 static void server_limit(struct server *s, uint32_t conns)
 {
     const struct settings *settings = &s->options->settings;
+    uint32_t replicas = map_count_replicas(s->options->map, s->options->self);
     struct router_limits limits = {
         .key = (uint32_t)settings->max_key,
         .value = (uint32_t)settings->max_value,
-        .memory = server_fit_memory(s->options),
+        .memory = server_fit_memory(s->options, replicas),
     };
-    server_check_memory(s->options, limits.memory);
+    server_check_memory(s->options, replicas, limits.memory);
     router_set_limits(s->router, &limits);
     router_set_log(s->router, settings->log_requests, settings->slow_ms);
     door_set_conns_max(s->door, conns);

@@ -100,7 +100,7 @@ bool status_view_at(const struct status_view *s, uint32_t i, struct shard_view *
 
 bool status_node_at(const struct pack_value *nodes, uint32_t i, struct status_node *out)
 {
-    const struct pack_value *item = nodes == NULL ? NULL : pack_at(nodes, i);
+    const struct pack_value *item = pack_at(nodes, i);
     if (!pack_get_bytes(pack_at(item, 4), &out->trouble)) {
         out->trouble = (struct slice){0}; /* a node of an older version tells none */
     }

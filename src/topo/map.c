@@ -469,6 +469,15 @@ const struct map_replica *map_replica_on(const struct map_shard *shard, uint32_t
     return NULL;
 }
 
+uint32_t map_count_replicas(const struct map *map, uint32_t node)
+{
+    uint32_t n = 0;
+    for (uint32_t shard = 1; shard < map->shard_count; shard++) {
+        n += map_replica_on(map_shard(map, shard), node) != NULL;
+    }
+    return n;
+}
+
 const struct map_replica *map_replica(const struct map_shard *shard, uint64_t id)
 {
     for (uint32_t k = 0; k < shard->replica_count; k++) {

@@ -97,4 +97,7 @@ const struct map_shard *map_shard(const struct map *map, uint32_t id);
 const struct map_replica *map_replica_on(const struct map_shard *shard, uint32_t node);
 const struct map_replica *map_replica(const struct map_shard *shard, uint64_t id);
 
+/* How many shards have a replica on that node, without the meta group. */
+uint32_t map_count_replicas(const struct map *map, uint32_t node);
+
 #endif

@@ -123,13 +123,14 @@ burst() { # KB BYTES
     memory_reset n1
     before=$(memory_peak n1)
     node_signal STOP n1
-    printf '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n%*s\r\n' "$2" '' | quiet "$BIN/abuse" claim "$client" 400 0 -
+    ABUSE=$(printf '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n%*s\r\n' "$2" '' | "$BIN/abuse" claim "$client" 400 0 -)
     node_signal CONT n1
     expect 0 ctl -t 30s get work # it is accepted behind them
     wait_until 60 "all to be read" has_few_files
     grown=$(($(memory_peak n1) - before))
-    say "burst of $2 bytes each: memory +$grown KB of $1"
+    say "burst of $2 bytes each: $ABUSE; memory +$grown KB of $1"
     ((grown <= $1)) || fail "memory grew by $grown KB during a burst; $1 are allowed"
+    ((${ABUSE##*messages=} << 10 > $1)) || fail "the kernel took too little of the burst for it to show anything"
     node_stop n1
 }
 burst $takes_kb 999000

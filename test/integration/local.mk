@@ -67,6 +67,7 @@ integration_tests = \
 	test/integration/sigterm.sh \
 	test/integration/slow-disks.sh \
 	test/integration/slow-follower.sh \
+	test/integration/small-node.sh \
 	test/integration/snapshot-disk.sh \
 	test/integration/snapshot-follower.sh \
 	test/integration/snapshot-kill.sh \

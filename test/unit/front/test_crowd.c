@@ -179,6 +179,29 @@ START_TEST(an_mset_counts_with_its_parts)
 }
 END_TEST
 
+START_TEST(long_requests_that_are_too_many_are_shed_at_once_from_the_newest)
+{
+    enum { FIT = 4, CALLS = FIT + 2 };
+    struct asked calls[CALLS];
+    struct router *r = hall.door->router;
+    router_set_limits(r, &(struct router_limits){.memory = NODE_PART_BYTES_MIN});
+    for (unsigned i = 0; i < CALLS; i++) {
+        calls[i] = (struct asked){
+            .call = {.request = put("k", "v"), .cb = asked_done, .message_bytes = NODE_PART_BYTES_MIN / FIT}};
+        router_submit(r, &calls[i].call);
+    }
+    router_shed(r);
+    for (unsigned i = 0; i < CALLS; i++) {
+        ck_assert_int_eq(calls[i].done, i >= FIT);
+    }
+    pass_ms(hall.world, 1000);
+    for (unsigned i = 0; i < CALLS; i++) {
+        ck_assert(calls[i].done);
+        ck_assert_int_eq(calls[i].reply.err, i < FIT ? DKV_OK : DKV_LIMIT);
+    }
+}
+END_TEST
+
 Suite *crowd_suite(void)
 {
     Suite *s = suite_create("crowd");
@@ -191,6 +214,7 @@ Suite *crowd_suite(void)
     tcase_add_test(t, when_the_turn_is_gone_no_more_is_read_than_counts_for_nothing);
     tcase_add_test(t, answers_that_wait_behind_slow_writes_have_a_bound_together);
     tcase_add_test(t, an_mset_counts_with_its_parts);
+    tcase_add_test(t, long_requests_that_are_too_many_are_shed_at_once_from_the_newest);
     suite_add_tcase(s, t);
     return s;
 }

@@ -51,6 +51,8 @@ START_TEST(the_first_map_places_replicas_round_the_nodes)
         ck_assert_ptr_null(map_replica_on(shard, (s + 2) % 4 + 1));
     }
     ck_assert_uint_eq(map->next_replica, 3 + 15 + 1);
+    ck_assert_uint_eq(map_count_replicas(map, 3), 4);
+    ck_assert_uint_eq(map_count_replicas(map, 4), 3);
     ck_assert_ptr_null(map_node(map, 0));
     ck_assert_ptr_null(map_node(map, 5));
     ck_assert_ptr_null(map_node_named(map, slice_str("e")));
