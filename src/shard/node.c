@@ -81,10 +81,11 @@ static void node_on_raft(struct node *n, uint32_t from, struct slice body)
         snapshots_offered(n->snapshots, seat->replica, from, &m, node_now(n));
     } else {
         node_count_move(n, group, m.kind == MESSAGE_APPEND && m.append.n > 0 ? body.len : 0);
+        uint64_t commit = m.kind == MESSAGE_APPEND ? m.append.commit : 0; /* what is refused says less */
         node_disk_admit(n, seat->replica, &m);
         replica_receive(seat->replica, node_now(n), &m);
-        if (m.kind == MESSAGE_APPEND && replica_status(seat->replica)->paused) {
-            seat->owed = m.append.commit;
+        if (commit > seat->owed && replica_status(seat->replica)->paused) {
+            seat->owed = commit;
         }
         if (group_has_forgotten(replica_group(seat->replica), sender)) {
             node_disown(n, from);

@@ -21,7 +21,7 @@ struct seat {
     bool moves_in;        /* a later map than the first brought the replica here, and it does not vote yet */
     struct link awake;    /* in the node's list */
     uint64_t offered;     /* index of the last snapshot that a leader offered it */
-    uint64_t owed;        /* the last commit index that a leader told it while applying had paused */
+    uint64_t owed;        /* the highest commit index that a leader told it while applying had paused */
     uint64_t memory;      /* of the replica, at its last turn, */
     uint64_t shed;        /* what was stripped off its log then, */
     uint64_t inflight;    /* and replica_inflight() */

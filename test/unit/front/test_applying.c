@@ -200,6 +200,7 @@ START_TEST(the_log_of_a_slow_follower_falls_behind_with_its_state)
         await(WRITES);
     }
     ck_assert_uint_lt(status(follower)->last + APPLY_BEHIND_ENTRIES / 2, status(leader)->last);
+    pass_ms(w, WORLD_HEARTBEAT_MS); /* it hears of the last commit */
     check_health(follower, "shard 1 is far behind here, with entries that take long to apply");
     pass_ms(w, 10000);
     ck_assert_uint_eq(status(follower)->applied, status(leader)->commit);
