@@ -4,15 +4,26 @@
 #include "base/reader.h"
 #include "shard/node_internal.h"
 
+/* Can it store deletes, and get rid of its log? */
+static bool headroom_can_grow(const struct node *n)
+{
+    struct buf trouble = {0};
+    node_explain_snapshots(n, &trouble);
+    bool can =
+        trouble.len == 0 && node_disk_health(n) != DISK_FULL && node_disk_waited_ms(n) < HEADROOM_TELL_MS;
+    buf_fini(&trouble);
+    return can;
+}
+
 /* States that are being freed are left out: they go whatever the others do. */
 static void headroom_tell(struct node *n)
 {
     n->headroom.told = n->memory;
-    if (n->memory_max == UINT64_MAX || node_disk_health(n) == DISK_FULL) {
+    if (n->memory_max == UINT64_MAX || !headroom_can_grow(n)) {
         return;
     }
     for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
-        if (id != n->config.self) {
+        if (node_knows_level(n, id, MAP_LEVEL_COMMANDS_2)) {
             struct buf body = {0};
             buf_put_u64(&body, n->memory);
             buf_put_u64(&body, n->memory_max);
@@ -65,7 +76,7 @@ struct node_excess node_excess_elsewhere(const struct node *n, uint32_t shard, u
         }
         uint64_t over = w->used + bytes - w->max;
         uint64_t slack = w->max / HEADROOM_SLACK_PART;
-        if (over > slack + worst.bytes) {
+        if (over > slack + worst.bytes && node_is_up(n, s->replicas[i].node)) {
             worst = (struct node_excess){
                 .bytes = over - slack, .node = s->replicas[i].node, .used = w->used, .max = w->max};
         }

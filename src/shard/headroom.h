@@ -8,9 +8,10 @@
  * a HEADROOM_SLACK_PART. That slack lets equal nodes go by their own figures, which are never late: after a
  * delete the next put is taken.
  *
- * What can go wrong: one node that fails must not stop the writes of all. So a word is forgotten unless it is
- * repeated, and a node whose disk is full, which may be unable to get rid of its log, says nothing. What is
- * written meanwhile may be too much for it. */
+ * What can go wrong: one node that fails must not stop the writes of all, so only those count at which
+ * deletes can make room. A word is forgotten unless it is repeated; that of a node which cannot be reached is
+ * passed over; and a node says nothing while its disk is full or hangs, or its snapshots fail. What is written
+ * meanwhile may be too much for it. */
 #ifndef DKV_SHARD_HEADROOM_H
 #define DKV_SHARD_HEADROOM_H
 

@@ -47,6 +47,12 @@ bool node_hosts(const struct node *n, uint32_t node, uint32_t group, uint64_t re
     return r != NULL && r->node == node;
 }
 
+bool node_knows_level(const struct node *n, uint32_t node, uint32_t level)
+{
+    const struct peer_identity *who = peers_identity(n->peers, node);
+    return who != NULL && who->feature_level >= level;
+}
+
 void node_count_move(struct node *n, uint32_t shard, size_t bytes)
 {
     n->moved_bytes += node_seat(n, shard)->moves_in ? bytes : 0;
@@ -96,8 +102,7 @@ static void node_on_raft(struct node *n, uint32_t from, struct slice body)
 /* Older nodes do not know the frame. */
 static void node_tell_http(struct node *n, uint32_t node)
 {
-    const struct peer_identity *who = peers_identity(n->peers, node);
-    if (n->config.http_address != NULL && who != NULL && who->feature_level >= MAP_LEVEL_COMMANDS_2) {
+    if (n->config.http_address != NULL && node_knows_level(n, node, MAP_LEVEL_COMMANDS_2)) {
         struct frame f = {.kind = FRAME_HTTP, .body = slice_str(n->config.http_address)};
         peers_send(n->peers, node, &f, false); /* lost with the link: the next one begins with it */
     }

@@ -255,6 +255,11 @@ enum disk_health node_disk_health(const struct node *n)
     return n->health.health;
 }
 
+uint64_t node_disk_waited_ms(const struct node *n)
+{
+    return n->health.pace.taken_ms;
+}
+
 /* Puts that were under way may take far more than half of the floor. Deletes are the only way out then, so
  * they are refused only for what the journal has taken since. */
 bool node_refuses_writes(const struct node *n, bool adding)

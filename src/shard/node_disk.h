@@ -92,6 +92,9 @@ struct disk_voters {
 };
 struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms);
 
+/* How long the journal's write has been on its way; 0: none is. */
+uint64_t node_disk_waited_ms(const struct node *n);
+
 /* That other node is up, and has said last that its disk is full. */
 bool node_disk_is_full_at(const struct node *n, uint32_t id);
 

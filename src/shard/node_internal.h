@@ -144,6 +144,8 @@ void node_count_move(struct node *n, uint32_t shard, size_t bytes); /* that came
 uint64_t node_now(const struct node *n);
 bool node_hosts(const struct node *n, uint32_t node, uint32_t group, uint64_t replica); /* by the map */
 void node_fatal(struct node *n, enum fatal code, struct buf *why); /* the process is to end; frees why */
+/* Has that other node greeted with a program of that feature level, or a higher one? */
+bool node_knows_level(const struct node *n, uint32_t node, uint32_t level);
 /* As peers_send() of f with that body, false also if there was no memory for it; frees body. */
 bool node_send(struct node *n, uint32_t to, struct frame f, struct buf *body, bool urgent);
 

@@ -30,12 +30,11 @@ expect 8 fill
 say "n3 holds $(held) bytes of $limit"
 (($(held) < limit * 5 / 4)) || fail "that is too much"
 
-say "deletes make room"
-expect 0 ctl delete --prefix k --yes
-wait_until 30 "a put to be taken" quiet put_one k0
-
-say "full again, and frozen"
-expect 8 fill
+say "full whatever it does with its log, and then frozen"
+node_stop n3
+node_start n3 --max-memory 1M
+is_refused() { [[ $(ctl_at n1 put more v 2>&1) == *'node n3 holds '* ]]; }
+wait_until 30 "a refusal" is_refused
 node_signal STOP n3
-wait_until 30 "puts without n3" quiet put_one more
+wait_until 30 "puts without n3" quiet ctl_at n1 put more v
 node_signal CONT n3

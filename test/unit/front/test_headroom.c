@@ -153,12 +153,16 @@ START_TEST(a_full_node_that_fails_does_not_hold_up_the_others)
         world_kill(world, small, false);
     } else if (_i == 1) {
         h->pause_until = world->now_ms + 60000; /* its links stay up */
+    } else if (_i == 2) {
+        h->write_ms = 60000;
+        ck_assert_int_eq(call(OP_DELETE, 1, 0), DKV_OK);
+        pass_ms(world, HEADROOM_TELL_MS);
     } else {
         memdisk_limit(h->disk, world_disk_usage(h->disk).bytes + FLOOR - 1000);
         pass_ms(world, 2000);
         ck_assert_int_eq(node_disk_health(h->node), DISK_FULL);
     }
-    pass_ms(world, FORGOTTEN_MS);
+    pass_ms(world, h->up ? FORGOTTEN_MS : 100); /* without a link its word counts no more */
     ck_assert_int_eq(call(OP_PUT, 1, 0), DKV_OK);
 }
 END_TEST
@@ -174,6 +178,23 @@ START_TEST(a_leader_that_starts_anew_is_told)
 }
 END_TEST
 
+/* It would hang up on a frame that it does not know. */
+START_TEST(an_older_program_is_not_told)
+{
+    world = world_new(11, 3, 3, 1);
+    world_set_level(world, MAP_LEVEL_LEAST);
+    world->hosts[3].level = MAP_LEVEL_LEAST;
+    for (uint32_t i = 1; i <= 3; i++) {
+        world_start(world, i);
+    }
+    pass_ms(world, 5000);
+    limit(1, SMALL_BYTES);
+    ck_assert_uint_gt(net_sim_frames(world->net, 1, 2, FRAME_MEMORY), 0);
+    ck_assert_uint_eq(net_sim_frames(world->net, 1, 3, FRAME_MEMORY), 0);
+    world_free(world);
+}
+END_TEST
+
 Suite *headroom_suite(void)
 {
     Suite *s = suite_create("headroom");
@@ -185,8 +206,12 @@ Suite *headroom_suite(void)
     tcase_add_test(t, a_shard_without_a_replica_at_the_full_node_takes_puts);
     tcase_add_test(t, writes_that_wait_at_the_leader_count_against_the_follower);
     tcase_add_test(t, a_follower_that_is_just_over_its_limit_holds_up_nothing);
-    tcase_add_loop_test(t, a_full_node_that_fails_does_not_hold_up_the_others, 0, 3);
+    tcase_add_loop_test(t, a_full_node_that_fails_does_not_hold_up_the_others, 0, 4);
     tcase_add_test(t, a_leader_that_starts_anew_is_told);
+    suite_add_tcase(s, t);
+    t = tcase_create("levels");
+    tcase_set_timeout(t, 60);
+    tcase_add_test(t, an_older_program_is_not_told);
     suite_add_tcase(s, t);
     return s;
 }
