@@ -191,13 +191,16 @@ START_TEST(the_log_of_a_slow_follower_falls_behind_with_its_state)
 {
     uint32_t follower = leave_behind();
     uint32_t leader = world_leader(w, 1);
+    const struct seat *seat = node_seat(w->hosts[follower].node, 1);
     check_health(follower, "");
     while (status(follower)->applied + APPLY_BEHIND_ENTRIES * 3 / 2 > status(leader)->commit) {
         ck_assert_uint_lt(status(leader)->commit, 8 * (uint64_t)APPLY_BEHIND_ENTRIES);
+        const uint64_t known = seat->owed;
         for (unsigned i = 0; i < WRITES; i++) {
             submit(i, leader, swap(1));
         }
         await(WRITES);
+        ck_assert_uint_ge(seat->owed, known); /* also after an append that it has refused */
     }
     ck_assert_uint_lt(status(follower)->last + APPLY_BEHIND_ENTRIES / 2, status(leader)->last);
     pass_ms(w, WORLD_HEARTBEAT_MS); /* it hears of the last commit */

@@ -1,6 +1,7 @@
 /* test_headroom.c - a follower with less memory than its leader, in virtual time. */
 #include "lib/asserts.h"
 #include "shard/node_internal.h"
+#include "shard/snapshots_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
@@ -154,6 +155,8 @@ START_TEST(a_full_node_that_fails_does_not_hold_up_the_others)
     } else if (_i == 1) {
         h->pause_until = world->now_ms + 60000; /* its links stay up */
     } else if (_i == 2) {
+        h->node->snapshots->marked[1].failures = SNAPSHOT_FAILURES_ILL;
+    } else if (_i == 3) {
         h->write_ms = 60000;
         ck_assert_int_eq(call(OP_DELETE, 1, 0), DKV_OK);
         pass_ms(world, HEADROOM_TELL_MS);
@@ -206,7 +209,7 @@ Suite *headroom_suite(void)
     tcase_add_test(t, a_shard_without_a_replica_at_the_full_node_takes_puts);
     tcase_add_test(t, writes_that_wait_at_the_leader_count_against_the_follower);
     tcase_add_test(t, a_follower_that_is_just_over_its_limit_holds_up_nothing);
-    tcase_add_loop_test(t, a_full_node_that_fails_does_not_hold_up_the_others, 0, 4);
+    tcase_add_loop_test(t, a_full_node_that_fails_does_not_hold_up_the_others, 0, 5);
     tcase_add_test(t, a_leader_that_starts_anew_is_told);
     suite_add_tcase(s, t);
     t = tcase_create("levels");
