@@ -213,6 +213,14 @@ static uint64_t admit_leeway(const struct router_call *call, struct replica *rep
     return is_small || answers < max / 16 ? answers : max / 16;
 }
 
+/* That node would hold used bytes with this write. */
+static void admit_refuse_memory(struct router_call *call, const char *node, uint64_t used, uint64_t max)
+{
+    struct buf why = {0};
+    admit_explain_memory(node, used - call->bytes, max, &why);
+    admit_refuse(call, DKV_LIMIT, &why);
+}
+
 static bool admit_memory_here(struct router_call *call, struct replica *replica)
 {
     struct router *r = call->router;
@@ -223,9 +231,7 @@ static bool admit_memory_here(struct router_call *call, struct replica *replica)
     admit_note_memory(r, used);
     r->refused_bytes = full ? call->bytes : 0;
     if (full) {
-        struct buf why = {0};
-        admit_explain_memory(node_name(r->config.node), used - call->bytes, max, &why);
-        admit_refuse(call, DKV_LIMIT, &why);
+        admit_refuse_memory(call, node_name(r->config.node), used, max);
     }
     return !full;
 }
@@ -238,10 +244,7 @@ static bool admit_memory_elsewhere(struct router_call *call, struct replica *rep
     struct node_excess e = node_excess_elsewhere(r->config.node, call->shard, r->pending_bytes);
     bool full = e.bytes > 0 && e.bytes > admit_leeway(call, replica, map_count_replicas(map, e.node), e.max);
     if (full) {
-        struct buf why = {0};
-        admit_explain_memory(map_node(map, e.node)->name, e.used + r->pending_bytes - call->bytes, e.max,
-                             &why);
-        admit_refuse(call, DKV_LIMIT, &why);
+        admit_refuse_memory(call, map_node(map, e.node)->name, e.used + r->pending_bytes, e.max);
     }
     return !full;
 }

@@ -5,7 +5,7 @@
 #include "shard/node_internal.h"
 
 /* Can it store deletes, and get rid of its log? */
-static bool headroom_can_grow(const struct node *n)
+static bool headroom_can_make_room(const struct node *n)
 {
     struct buf trouble = {0};
     node_explain_snapshots(n, &trouble);
@@ -19,7 +19,7 @@ static bool headroom_can_grow(const struct node *n)
 static void headroom_tell(struct node *n)
 {
     n->headroom.told = n->memory;
-    if (n->memory_max == UINT64_MAX || !headroom_can_grow(n)) {
+    if (n->memory_max == UINT64_MAX || !headroom_can_make_room(n)) {
         return;
     }
     for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
@@ -39,7 +39,7 @@ void headroom_turn(struct node *n, uint64_t now_ms)
     if (now_ms >= h->tell_ms) {
         h->tell_ms = now_ms + HEADROOM_TELL_MS;
         for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
-            h->heard[id].life -= h->heard[id].life > 0;
+            h->heard[id].periods -= h->heard[id].periods > 0;
         }
         headroom_tell(n);
     } else if (change > n->memory_max / HEADROOM_STEP_PART) {
@@ -55,7 +55,7 @@ uint64_t headroom_deadline(const struct node *n)
 void headroom_hear(struct node *n, uint32_t from, struct slice body)
 {
     struct reader r = reader_of(body);
-    struct headroom_word word = {.life = HEADROOM_MISSED_MAX + 1};
+    struct headroom_word word = {.periods = HEADROOM_MISSED_MAX + 1};
     word.used = reader_u64(&r);
     word.max = reader_u64(&r);
     if (!reader_done(&r)) {
@@ -71,7 +71,7 @@ struct node_excess node_excess_elsewhere(const struct node *n, uint32_t shard, u
     struct node_excess worst = {.bytes = 0};
     for (uint32_t i = 0; i < s->replica_count; i++) {
         const struct headroom_word *w = &n->headroom.heard[s->replicas[i].node];
-        if (w->life == 0 || w->used + bytes <= w->max) {
+        if (w->periods == 0 || w->used + bytes <= w->max) {
             continue;
         }
         uint64_t over = w->used + bytes - w->max;

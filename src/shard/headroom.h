@@ -10,8 +10,8 @@
  *
  * What can go wrong: one node that fails must not stop the writes of all, so only those count at which
  * deletes can make room. A word is forgotten unless it is repeated; that of a node which cannot be reached is
- * passed over; and a node says nothing while its disk is full or hangs, or its snapshots fail. What is written
- * meanwhile may be too much for it. */
+ * passed over; and a node says nothing while its disk is full or hangs, or its snapshots fail. What is
+ * written meanwhile may be too much for it. */
 #ifndef DKV_SHARD_HEADROOM_H
 #define DKV_SHARD_HEADROOM_H
 
@@ -29,7 +29,7 @@ struct node;
 struct headroom_word {
     uint64_t used;
     uint64_t max;
-    uint32_t life; /* it counts for so many more times of HEADROOM_TELL_MS; 0: not at all */
+    uint32_t periods; /* of HEADROOM_TELL_MS, for which it still counts; 0: not at all */
 };
 
 /* All of it private; all-zero at first. */

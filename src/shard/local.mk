@@ -18,10 +18,10 @@ libshard_a_SOURCES = \
 	src/shard/drift_wire.h \
 	src/shard/floor.c \
 	src/shard/floor.h \
-	src/shard/headroom.c \
-	src/shard/headroom.h \
 	src/shard/forward.c \
 	src/shard/forward.h \
+	src/shard/headroom.c \
+	src/shard/headroom.h \
 	src/shard/image.c \
 	src/shard/image.h \
 	src/shard/join.c \
