@@ -83,12 +83,12 @@ static bool command_condition_is_sound(const struct command *c)
            (c->condition_number == 0 || command_has_number(c->condition));
 }
 
-bool command_is_sound(const struct command *c)
+/* command_is_sound() for who has its parts already. */
+static bool command_is_sound_with(const struct command *c, unsigned parts)
 {
     if (c->op == 0 || c->op >= COMMAND_OPS_END || c->version == 0 || c->version > COMMAND_VERSION_MAX) {
         return false;
     }
-    unsigned parts = command_parts_of(c);
     unsigned must = command_parts[c->op].must;
     unsigned may = must | command_parts[c->op].may;
     if ((parts & must) != must || (parts & ~may) != 0 || !command_condition_is_sound(c)) {
@@ -100,6 +100,11 @@ bool command_is_sound(const struct command *c)
     /* A number is a lock's token: of the lock itself, or of the fence. */
     bool is_lock = c->op == COMMAND_LOCK || c->op == COMMAND_UNLOCK;
     return is_lock || ((parts & COMMAND_FENCE) != 0) == ((parts & COMMAND_NUMBER) != 0);
+}
+
+bool command_is_sound(const struct command *c)
+{
+    return command_is_sound_with(c, command_parts_of(c));
 }
 
 uint8_t command_version_of(const struct command *c)
@@ -172,8 +177,8 @@ static void command_encode_2(const struct command *c, unsigned parts, struct buf
 
 void command_encode(const struct command *c, struct buf *out)
 {
-    ensure(command_is_sound(c));
     unsigned parts = command_parts_of(c);
+    ensure(command_is_sound_with(c, parts));
     buf_put_u8(out, c->version);
     buf_put_u8(out, (uint8_t)c->op);
     if (c->version == 1) {
@@ -270,7 +275,7 @@ dkv_err command_decode(struct slice in, struct command *out)
         command_decode_2(&r, parts, &c);
     }
     /* One form per command: a part that says nothing is not written. */
-    if (!reader_done(&r) || parts != command_parts_of(&c) || !command_is_sound(&c)) {
+    if (!reader_done(&r) || parts != command_parts_of(&c) || !command_is_sound_with(&c, parts)) {
         return DKV_MALFORMED;
     }
     *out = c;
