@@ -202,13 +202,14 @@ static bool admit_spares_lock(const struct router *r, struct replica *replica)
 /* Only writes make a shard forget answers, several each. Where those fill the memory, refusing all writes
  * would keep it full for ever. So while some are due, the limit is higher by what they take if all shards are
  * like this one; for a write that adds more than it lets go, by a sixteenth at most. */
-static uint64_t admit_leeway(const struct router_call *call, struct replica *replica, uint64_t replicas,
+static uint64_t admit_leeway(const struct router_call *call, struct replica *replica, uint32_t node,
                              uint64_t max)
 {
     const struct router *r = call->router;
     const struct request *q = &call->request;
     uint64_t log_time = replica_log_now(replica, router_now(r));
-    uint64_t answers = state_answers_memory_if_due(replica_state(replica), log_time) * replicas;
+    uint64_t answers = state_answers_memory_if_due(replica_state(replica), log_time);
+    answers *= answers == 0 ? 0 : map_count_replicas(node_map(r->config.node), node);
     bool is_small = q->key.len + q->value.len <= LEEWAY_WRITE_BYTES && !q->want_previous && q->op != OP_TXN;
     return is_small || answers < max / 16 ? answers : max / 16;
 }
@@ -226,8 +227,7 @@ static bool admit_memory_here(struct router_call *call, struct replica *replica)
     struct router *r = call->router;
     uint64_t max = r->config.limits.memory;
     uint64_t used = router_memory(r); /* this write is counted in it */
-    bool full =
-        used > max && used - max > admit_leeway(call, replica, node_replica_count(r->config.node), max);
+    bool full = used > max && used - max > admit_leeway(call, replica, node_self(r->config.node), max);
     admit_note_memory(r, used);
     r->refused_bytes = full ? call->bytes : 0;
     if (full) {
@@ -242,7 +242,7 @@ static bool admit_memory_elsewhere(struct router_call *call, struct replica *rep
     const struct router *r = call->router;
     const struct map *map = node_map(r->config.node);
     struct node_excess e = node_excess_elsewhere(r->config.node, call->shard, r->pending_bytes);
-    bool full = e.bytes > 0 && e.bytes > admit_leeway(call, replica, map_count_replicas(map, e.node), e.max);
+    bool full = e.bytes > 0 && e.bytes > admit_leeway(call, replica, e.node, e.max);
     if (full) {
         admit_refuse_memory(call, map_node(map, e.node)->name, e.used + r->pending_bytes, e.max);
     }

@@ -3,8 +3,7 @@
 
 #include "base/reader.h"
 
-#define COMMAND_VERSION_MAX 2u
-#define COMMAND_OPS_END     (COMMAND_VERDICT + 1)
+#define COMMAND_OPS_END (COMMAND_VERDICT + 1)
 
 /* The parts a command may have, as bits: the flags of version 2. What is zero or empty has no bit and no
  * bytes, so there is one form per command. Version 1 knows the first one only, and has key and value always.

@@ -14,6 +14,8 @@
 #include "base/err.h"
 #include "proto/request.h"
 
+#define COMMAND_VERSION_MAX 2u
+
 enum command_op {
     COMMAND_PUT = 1,
     COMMAND_DELETE = 2,

@@ -3,16 +3,13 @@
 
 #include "base/reader.h"
 #include "shard/node_internal.h"
+#include "shard/snapshots.h"
 
 /* Can it store deletes, and get rid of its log? */
 static bool headroom_can_make_room(const struct node *n)
 {
-    struct buf trouble = {0};
-    node_explain_snapshots(n, &trouble);
-    bool can =
-        trouble.len == 0 && node_disk_health(n) != DISK_FULL && node_disk_waited_ms(n) < HEADROOM_TELL_MS;
-    buf_fini(&trouble);
-    return can;
+    return node_disk_health(n) != DISK_FULL && node_disk_waited_ms(n) < HEADROOM_TELL_MS &&
+           snapshots_are_well(n->snapshots);
 }
 
 /* States that are being freed are left out: they go whatever the others do. */
@@ -22,14 +19,16 @@ static void headroom_tell(struct node *n)
     if (n->memory_max == UINT64_MAX || !headroom_can_make_room(n)) {
         return;
     }
-    for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
+    struct buf body = {0};
+    buf_put_u64(&body, n->memory);
+    buf_put_u64(&body, n->memory_max);
+    const struct frame word = {.kind = FRAME_MEMORY, .body = buf_slice(&body)};
+    for (uint32_t id = 1; id <= node_map(n)->node_count && buf_ok(&body); id++) {
         if (node_knows_level(n, id, MAP_LEVEL_COMMANDS_2)) {
-            struct buf body = {0};
-            buf_put_u64(&body, n->memory);
-            buf_put_u64(&body, n->memory_max);
-            node_send(n, id, (struct frame){.kind = FRAME_MEMORY}, &body, true); /* lost: said again */
+            peers_send(n->peers, id, &word, true); /* lost: said again */
         }
     }
+    buf_fini(&body);
 }
 
 void headroom_turn(struct node *n, uint64_t now_ms)

@@ -109,7 +109,7 @@ static struct command replica_command(const struct replica *r, const struct repl
 /* Why a command may not be proposed now. Without its identity it could be applied twice: then rather not. */
 static dkv_err replica_judge(const struct command *c)
 {
-    if (c->version == 1 && command_version_of(c) > 1) {
+    if (c->version < COMMAND_VERSION_MAX && c->version < command_version_of(c)) {
         return DKV_UNSUPPORTED;
     }
     if (!command_is_sound(c)) {

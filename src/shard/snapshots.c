@@ -223,29 +223,52 @@ uint32_t snapshots_unread(const struct snapshots *s, uint32_t group)
     return node_now(s->node) < last->at_ms + UINT64_C(3) * SNAPSHOT_SUSPECT_MS ? last->unread : 0;
 }
 
+enum ailment { AILS_NOTHING, AILS_ROOM, AILS_WRITING, AILS_READING };
+
+/* Of the first group that has one, which is put into *group. */
+static enum ailment snapshots_ailment(const struct snapshots *s, uint32_t *group)
+{
+    for (*group = 0; *group < s->groups; ++*group) {
+        struct replica *r = node_replica(s->node, *group);
+        if (r != NULL && node_disk_is_outgrown(s->node, r)) {
+            return AILS_ROOM;
+        }
+        if (s->marked[*group].failures >= SNAPSHOT_FAILURES_ILL) {
+            return AILS_WRITING;
+        }
+        if (snapshots_unread(s, *group) >= SNAPSHOT_FAILURES_ILL) {
+            return AILS_READING;
+        }
+    }
+    return AILS_NOTHING;
+}
+
+bool snapshots_are_well(const struct snapshots *s)
+{
+    uint32_t group;
+    return snapshots_ailment(s, &group) == AILS_NOTHING;
+}
+
 void snapshots_explain(const struct snapshots *s, struct buf *out)
 {
-    for (uint32_t i = 0; i < s->groups; i++) {
-        struct replica *r = node_replica(s->node, i);
-        if (r != NULL && node_disk_is_outgrown(s->node, r)) {
-            buf_printf(out, "the disk has no room for a snapshot of shard %u, so the journal cannot shrink",
-                       i);
-            return;
-        }
-        if (s->marked[i].failures >= SNAPSHOT_FAILURES_ILL) {
-            buf_printf(
-                out,
-                "the last %u snapshots of shard %u failed, so the journal cannot shrink: the log says why",
-                s->marked[i].failures, i);
-            return;
-        }
-        if (snapshots_unread(s, i) >= SNAPSHOT_FAILURES_ILL) {
-            buf_printf(out,
-                       "the last %u snapshots of shard %u could not be read back, so no replica catches up "
-                       "from here",
-                       snapshots_unread(s, i), i);
-            return;
-        }
+    uint32_t i;
+    switch (snapshots_ailment(s, &i)) {
+    case AILS_NOTHING:
+        break;
+    case AILS_ROOM:
+        buf_printf(out, "the disk has no room for a snapshot of shard %u, so the journal cannot shrink", i);
+        break;
+    case AILS_WRITING:
+        buf_printf(out,
+                   "the last %u snapshots of shard %u failed, so the journal cannot shrink: the log says why",
+                   s->marked[i].failures, i);
+        break;
+    case AILS_READING:
+        buf_printf(out,
+                   "the last %u snapshots of shard %u could not be read back, so no replica catches up "
+                   "from here",
+                   snapshots_unread(s, i), i);
+        break;
     }
 }
 

@@ -69,7 +69,10 @@ void snapshots_ask(struct snapshots *s, uint32_t group);
 void snapshots_demand(struct snapshots *s, uint32_t group);
 void snapshots_demand_all(struct snapshots *s);
 
-/* Nothing, unless those of a group find no room, or fail or cannot be read again and again. */
+/* Unless those of a group find no room, or fail or cannot be read again and again. */
+bool snapshots_are_well(const struct snapshots *s);
+
+/* Why they are not; else nothing. */
 void snapshots_explain(const struct snapshots *s, struct buf *out);
 
 /* After each turn of a replica: what nobody needs of its log leaves the memory; if a follower does need some

@@ -12,9 +12,10 @@
 #define FLOOR        100000u
 #define FORGOTTEN_MS ((uint64_t)(HEADROOM_MISSED_MAX + 1) * HEADROOM_TELL_MS + 1)
 
+static const uint32_t leader = 1; /* of shard 1 */
+static const uint32_t small = 2;  /* follows it, and alone has a limit */
+
 static struct world *world;
-static uint32_t leader; /* of shard 1 */
-static uint32_t small;  /* follows it, and alone has a limit */
 static struct asked answer;
 
 static void limit(uint32_t node, uint64_t bytes)
@@ -32,9 +33,7 @@ static void setup(void)
         world_start(world, i);
     }
     pass_ms(world, 5000);
-    leader = world_leader(world, 1);
-    ck_assert_uint_eq(leader, 1);
-    small = 2;
+    ck_assert_uint_eq(world_leader(world, 1), leader);
     limit(small, SMALL_BYTES);
 }
 
