@@ -12,7 +12,7 @@
  *   - a name is not resolved in time: the next endpoint, too, but one such lookup for each goes on, and
  *     is used when it ends. Else no client would ever connect while the first of two name servers is dead;
  *   - an answer says "not applied": the call waits for its back-off, and the connection is left for the next
- *     one;
+ *     one, unless the leader was only too busy for a long write;
  *   - the connection breaks: its calls wait again; writes it sent without identity are DKV_UNKNOWN;
  *   - calls go unanswered for too long: the connection is left, its calls wait again; writes without identity
  *     stay with it;
@@ -36,15 +36,6 @@ static struct client_call *client_of_queue(struct link *item)
 static struct client_call *client_of_order(struct link *item)
 {
     return CONTAINER(item, struct client_call, order);
-}
-
-/* Half to all of 10 ms doubling to 200, so that clients that failed together do not come back together. */
-static uint64_t client_backoff_ms(struct client_core *core, unsigned failures)
-{
-    unsigned doublings = failures < 1 ? 0 : failures - 1;
-    uint64_t ms = doublings > 5 ? CLIENT_BACKOFF_MAX_MS : CLIENT_BACKOFF_MIN_MS << doublings;
-    ms = ms > CLIENT_BACKOFF_MAX_MS ? CLIENT_BACKOFF_MAX_MS : ms;
-    return ms / 2 + rng_below(&core->rng, ms / 2 + 1);
 }
 
 static void client_say_where(const struct address *at, struct slice what, const char *more,
@@ -145,22 +136,10 @@ static void client_doubt(struct client_core *core, struct client_call *call)
     }
 }
 
-/* A write that was certainly not applied so far is rather not sent again when there is no time to hear the
- * same of the next copy. */
-static bool client_is_last(const struct client_core *core, const struct client_call *call)
-{
-    uint64_t enough_ms = core->timeout_ms / 4 < CLIENT_LAST_MS ? core->timeout_ms / 4 : CLIENT_LAST_MS;
-    return op_is_change(call->request.op) && !call->in_doubt &&
-           call->not_before_ms + enough_ms > call->deadline_ms;
-}
-
 static void client_wait_again(struct client_core *core, struct client_call *call, uint64_t now_ms)
 {
     client_take(core, call);
-    call->not_before_ms = now_ms + client_backoff_ms(core, call->attempts);
-    if (client_is_last(core, call)) {
-        call->not_before_ms = call->deadline_ms;
-    }
+    call->not_before_ms = backoff_until(&core->rng, call, core->timeout_ms, now_ms);
     list_push(&core->waiting, &call->queue);
 }
 
@@ -191,7 +170,7 @@ static void client_lost(struct client_core *core, struct client_conn *conn, cons
     }
     if (pool_is_home(core, conn)) {
         core->failures++;
-        core->dial_at_ms = now_ms + client_backoff_ms(core, core->failures);
+        core->dial_at_ms = now_ms + backoff_ms(&core->rng, core->failures);
         pool_leave_home(core, now_ms);
     }
     if (!conn->has_greeted) {
@@ -295,8 +274,11 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
     }
     const char *what = err_text(reply_outcome(call->request.op, rep));
     client_note(core, conn, slice_or(rep->detail, what), true);
+    call->met_busy = rep->busy && call->cost > SHORT_BYTES;
     client_wait_again(core, call, conn->heard_ms);
-    client_turn_away(core, conn, conn->heard_ms);
+    if (!call->met_busy) { /* else any other node would pass it on to the same leader */
+        client_turn_away(core, conn, conn->heard_ms);
+    }
 }
 
 /* One whole message. */
@@ -549,7 +531,7 @@ static void client_dial(struct client_core *core, uint64_t now_ms)
 {
     if (pool_home(core) == NULL && !list_empty(&core->waiting) && now_ms >= core->dial_at_ms &&
         pool_dial(core, core->home, now_ms) == NULL) {
-        core->dial_at_ms = now_ms + CLIENT_BACKOFF_MAX_MS; /* all that can be are being left */
+        core->dial_at_ms = now_ms + BACKOFF_MAX_MS; /* all that can be are being left */
     }
 }
 
@@ -592,6 +574,7 @@ static bool client_send_one(struct client_core *core, struct client_conn *conn, 
     call->conn = (unsigned)(conn - core->conns);
     call->flying = true;
     call->sent = true;
+    call->met_busy = false;
     call->sent_ms = now_ms;
     call->attempts++;
     core->slots[id % CONN_INFLIGHT_MAX] = call;
@@ -716,6 +699,7 @@ void client_core_call(struct client_core *core, struct client_call *call, uint64
     call->endpoint = NULL;
     call->attempts = 0;
     call->hung = 0;
+    call->met_busy = false;
     call->sent = false;
     call->flying = false;
     call->in_doubt = false;

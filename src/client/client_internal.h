@@ -28,6 +28,7 @@
 
 #include "base/list.h"
 #include "base/rng.h"
+#include "client/backoff.h"
 #include "client/client.h"
 #include "client/hello.h"
 #include "client/identity.h"
@@ -37,13 +38,10 @@
 #define CLIENT_ENDPOINTS_MAX   ((size_t)2 * NODES_MAX)    /* configured and learned */
 #define CLIENT_CONNS           (CLIENT_ENDPOINTS_MAX + 1) /* one to each endpoint, and one is being left */
 #define CLIENT_REPLY_BYTES_MAX (REQUEST_BYTES_MAX + SCAN_BYTES_MAX)
-#define CLIENT_BACKOFF_MIN_MS  10u
-#define CLIENT_BACKOFF_MAX_MS  200u
 #define CLIENT_PATIENCE_MIN_MS 20u
 #define CLIENT_PATIENCE_MAX_MS 2000u
 #define CLIENT_GRACE_MS        200u /* for a new home to greet, before others are tried, too */
 #define CLIENT_DOUBLINGS_MAX   4u   /* of that, for a call that hangs wherever it is sent */
-#define CLIENT_LAST_MS         100u /* before the deadline no write is sent again that may be left at that */
 #define CLIENT_WHY_BYTES       384u
 #define CLIENT_DETOURS         4u /* answers that came by way of another node, before the map is asked for */
 #define CLIENT_MAP_MS          5000u /* it is not asked for more often */

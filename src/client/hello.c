@@ -18,7 +18,7 @@ static void hello_take_endpoints(const struct pack_value *list, struct hello *ou
 
 dkv_err hello_decode(struct pack_doc *doc, struct slice body, struct hello *out)
 {
-    *out = (struct hello){0};
+    memset(out, 0, offsetof(struct hello, endpoints)); /* those take 16 KiB */
     const struct pack_value *map = NULL;
     dkv_err err = pack_parse(doc, body, &map);
     if (err != DKV_OK) {

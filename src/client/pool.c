@@ -5,11 +5,11 @@
  * on sends each call first to the node that leads its shard.
  *
  * What can go wrong: there is no connection there yet, or none can be had: home takes the call meanwhile; the
- * call comes to nothing there: it is repeated at home; the map or a leader is out of date: whoever is asked
- * passes the call on, and its answer tells who leads now, and if there is a newer map; home is left for one
- * shard's trouble, and the next one is frozen: until that has greeted, new calls go where they can, and after
- * a moment all endpoints are dialed and all calls do; nodes that are cut off keep their connections and
- * refuse all: so one that was left is not preferred for that. */
+ * call comes to nothing there: it is repeated at home, unless the leader was only busy; the map or a leader
+ * is out of date: whoever is asked passes the call on, and its answer tells who leads now, and if there is a
+ * newer map; home is left for one shard's trouble, and the next one is frozen: until that has greeted, new
+ * calls go where they can, and after a moment all endpoints are dialed and all calls do; nodes that are cut
+ * off keep their connections and refuse all: so one that was left is not preferred for that. */
 #include "client/client_internal.h"
 
 #include <stdio.h>
@@ -152,7 +152,7 @@ static uint64_t pool_grace_end(const struct client_conn *home)
 
 struct client_conn *pool_choose(struct client_core *core, const struct client_call *call, uint64_t now_ms)
 {
-    bool is_free = core->direct && call->attempts == 0;
+    bool is_free = core->direct && (call->attempts == 0 || call->met_busy);
     struct client_conn *leader = is_free ? pool_direct(core, call, now_ms) : NULL;
     if (leader != NULL) {
         return leader;

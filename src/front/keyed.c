@@ -53,6 +53,9 @@ static void keyed_answer_write(struct router_call *call)
         .log_time = op->log_time,
         .index = op->index,
     };
+    if (!op->result.repeated) {
+        call->router->written_ms = router_now(call->router);
+    }
     explain_result(&call->request, &op->result, &why);
     reply.detail = buf_slice(&why);
     promise_make(call, node_replica(router_node(call->router), call->shard), READ_LINEARIZABLE);
@@ -66,6 +69,19 @@ static bool keyed_was_crowded_out(const struct router_call *call)
     const struct replica *r = node_replica(router_node(call->router), call->shard);
     return call->write.index == 0 && router_now(call->router) >= call->patience_ms && r != NULL &&
            replica_status(r)->ready && !replica_status(r)->transferring;
+}
+
+#define KEYED_CROWDED "the shard gets more writes than its replicas store in time"
+
+/* A node that applied no write in the later half of that wait may be cut off: clients are not to stay. */
+static void keyed_fail_crowded(struct router_call *call)
+{
+    if (call->router->written_ms <= (call->stage_ms + router_now(call->router)) / 2) {
+        router_fail_unavailable(call, KEYED_CROWDED);
+        return;
+    }
+    router_answer(call,
+                  &(struct reply){.err = DKV_UNAVAILABLE, .detail = slice_str(KEYED_CROWDED), .busy = true});
 }
 
 /* It is told a long answer that it cannot have caused, and for which nobody has kept room. */
@@ -86,7 +102,7 @@ static void keyed_on_written(struct replica_write *op, dkv_err err)
     } else if (err == DKV_UNKNOWN) {
         router_fail(call, DKV_UNKNOWN, "the write is in the log, but was not seen to commit in time");
     } else if (err == DKV_UNAVAILABLE && keyed_was_crowded_out(call)) {
-        router_fail_unavailable(call, "the shard gets more writes than its replicas store in time");
+        keyed_fail_crowded(call);
     } else if (why != NULL) {
         struct reply reply = {.err = err, .detail = slice_str(why), .log_time = op->log_time};
         router_answer(call, &reply);
@@ -102,9 +118,6 @@ static void keyed_write_here(struct router_call *call, struct replica *replica)
         router_fail(call, DKV_BAD_REQUEST, "a part of this write is missing, or is not one of its operation");
         return;
     }
-    if (!admit_memory(call, replica) || !admit_disk(call, replica)) {
-        return;
-    }
     call->write = (struct replica_write){
         .command = command,
         .queue_deadline_ms = call->patience_ms,
@@ -112,8 +125,12 @@ static void keyed_write_here(struct router_call *call, struct replica *replica)
         .finds_values = admit_finds_values(&call->request),
         .cb = keyed_on_written,
     };
-    router_enter(call, STAGE_WRITE);
-    replica_write(replica, &call->write);
+    if (replica_recall(replica, &call->write, router_now(call->router))) {
+        keyed_on_written(&call->write, DKV_OK);
+    } else if (admit_memory(call, replica) && admit_disk(call, replica)) {
+        router_enter(call, STAGE_WRITE);
+        replica_write(replica, &call->write);
+    }
 }
 
 /* ---- reads -------------------------------------------------------------------------------------------- */

@@ -54,6 +54,7 @@ static void request_log_where(const struct router_call *call, struct buf *out)
         break;
     case STAGE_WRITE: {
         uint64_t proposed_ms = call->write.proposed_ms == 0 ? now_ms : call->write.proposed_ms;
+        proposed_ms = proposed_ms > call->stage_ms ? proposed_ms : call->stage_ms; /* an earlier copy was */
         buf_printf(out, " queue_ms=%" PRIu64 " commit_ms=%" PRIu64, proposed_ms - call->stage_ms,
                    now_ms - proposed_ms);
         break;

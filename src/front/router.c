@@ -288,7 +288,7 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
         detour_heard(call, reply);
     }
     bool failed = reply->node.len == 0 || reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER;
-    if (failed && !detour_is_probe(call)) {
+    if (failed && !reply->busy && !detour_is_probe(call)) {
         router_note_failure(r, call->shard, f->node);
     }
     if (reply->node.len == 0 && now >= call->stage_ms + deadline_earlier(r->config.election_ms, SILENCE_MS)) {

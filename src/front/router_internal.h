@@ -59,6 +59,7 @@ struct router {
     struct outage outages[SHARDS_MAX + 1];
     uint32_t asked[SHARDS_MAX + 1]; /* where router_any_replica() and watches begin */
     uint64_t silence_noted_ms;      /* when that was last moved off a silent node for all shards */
+    uint64_t written_ms;            /* when a write that was led here was last applied */
     struct watches watches;
     struct tally tally;
     struct request_log log;

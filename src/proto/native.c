@@ -101,6 +101,7 @@ static const struct native_field native_results[] = {
     RESULT("stale_ms", BOUND, has_bound, UINT64_MAX),
     RESULT("token", BIN, token, TOKEN_BYTES_MAX),
     RESULT("forwarded", BOOL, forwarded, 1),
+    RESULT("busy", BOOL, busy, 1),
 };
 
 #define NATIVE_END(fields) ((fields) + sizeof(fields) / sizeof((fields)[0]))

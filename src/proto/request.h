@@ -132,6 +132,7 @@ struct reply {
                          node has written of snapshots since its start */
     bool more;        /* DELETE_PREFIX: ask again; READ_SNAPSHOT: it is not written yet, ask again */
     bool repeated;    /* a write: this is the answer to its first copy */
+    bool busy;        /* the leader works, but had no room for this copy of a write in time */
     uint64_t log_time; /* the shard's, ms: READ_INDEX; between nodes, of a write or refusal: for not_after */
     uint32_t shard;
     uint64_t index;               /* applied index the answer reflects */

@@ -1,7 +1,7 @@
 /* replica.c - see replica.h.
  *
  * Happy path of a write, in steps:
- *   1. replica_write      the request joins the queue
+ *   1. replica_write      the request joins the queue; a long copy of one that was proposed goes on at 4
  *   2. replica_turn       at the end of the turn all queued writes become one proposal; each gets an index,
  *                         and the log time of its command
  *   3. replica_drain      the entries go to the journal, the appends to the followers

@@ -72,6 +72,7 @@ struct replica_write {
     uint64_t index;             /* out; private before */
     uint64_t proposed_ms;       /* out: when it was, by now_ms of replica_turn(); 0: never */
     uint64_t term;              /* private */
+    bool has_joined;            /* private: it waits for the entry of an earlier copy */
     struct link link;           /* private */
 };
 
@@ -107,8 +108,15 @@ void replica_prefetch(const struct replica *r);
  * not known or too far ahead, is answered DKV_TOO_LATE without an entry: log_time tells the sender what to
  * count from (in a shard that was idle for long an entry that moves log time comes first). One that needs
  * commands of version 2 while the map's feature level does not have them: DKV_UNSUPPORTED; if it needs them
- * only for its identity: DKV_UNAVAILABLE. */
+ * only for its identity: DKV_UNAVAILABLE.
+ *
+ * But a long write is neither judged nor logged while an earlier copy of it waits for its entry: it gets that
+ * entry's answer. */
 void replica_write(struct replica *r, struct replica_write *op);
+
+/* Before that, at the replica of a shard. True: it is a long write of which a copy was applied; it needs no
+ * entry, and has that copy's answer as if its callback had been told DKV_OK. */
+bool replica_recall(const struct replica *r, struct replica_write *op, uint64_t now_ms);
 
 /* The feature level of the map this node acts upon; 0 before the first call, as if it were the oldest. */
 void replica_set_level(struct replica *r, uint32_t level);

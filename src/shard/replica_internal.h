@@ -41,7 +41,7 @@ struct replica {
     uint64_t unsaved;        /* newest journal batch with something of this group; 0: all is durable */
 
     struct link queue;       /* writes not yet proposed */
-    struct link proposed;    /* writes with an index, ascending; two of one index are of different terms */
+    struct link proposed;    /* writes with an index, ascending; of one index: copies, or of other terms */
     struct link reads_next;  /* arrived, wait for a round */
     struct link reads_round; /* covered by the round on its way */
     struct link reads_apply; /* confirmed or never to be, wait for their index; not sorted */

@@ -8,7 +8,8 @@
 #include "shard/replica_internal.h"
 #include "topo/map.h"
 
-#define PROPOSE_MAX 256u /* commands of one group_propose */
+#define PROPOSE_MAX    256u  /* commands of one group_propose */
+#define COPY_LONG_PART 1024u /* of backlog_bytes, so 16 KiB: a value from which on copies are looked for */
 
 /* Entries that expire keys: one at a time, as long as that keeps up. While there is more to do a pause
  * follows each, in which the loop serves others; else so many ms of expiries share one entry, which is far
@@ -33,8 +34,9 @@ void replica_fail_writes(struct link *list, dkv_err err)
     }
 }
 
-/* Answer the writes that wait for this index: more than one when leadership was lost and regained in between.
- * Only now that another's entry is applied there is a write certain not to have been. */
+/* Answer the writes that wait for this index: more than one when copies have joined, or leadership was lost
+ * and regained in between. Only now that another's entry is applied there is a write certain not to have
+ * been. A refusal that the shard may not remember says nothing of later copies, so it is not "repeated". */
 void replica_answer_writes(struct replica *r, uint64_t index, uint64_t term,
                            const struct state_result *result)
 {
@@ -46,16 +48,54 @@ void replica_answer_writes(struct replica *r, uint64_t index, uint64_t term,
         }
         list_remove(&op->link);
         op->result = *result;
+        op->result.repeated = result->repeated || (op->has_joined && write_is_settled(result->err));
         op->log_time = image_log_time(&r->image);
         op->cb(op, op->term != term ? DKV_UNAVAILABLE : r->doubt ? DKV_UNKNOWN : DKV_OK);
     }
 }
 
+/* Copies come when answers are slow, and logging them would make those slower still. A short one costs less
+ * than to search for the first copy of every write. */
+static bool replica_may_spare(const struct replica *r, const struct command *c)
+{
+    return c->value.len >= r->config.backlog_bytes / COPY_LONG_PART && write_id_is_set(&c->id) && !r->doubt;
+}
+
+bool replica_recall(const struct replica *r, struct replica_write *op, uint64_t now_ms)
+{
+    if (!replica_may_spare(r, &op->command) ||
+        !state_recall(r->image.state, &op->command.id, replica_log_now(r, now_ms), &op->result)) {
+        return false;
+    }
+    op->index = image_index(&r->image);
+    op->log_time = image_log_time(&r->image);
+    return true;
+}
+
+/* An entry of an earlier term may be gone, and its index not be reached for long. */
+static struct replica_write *replica_find_copy(const struct replica *r, const struct command *c)
+{
+    if (!replica_may_spare(r, c)) {
+        return NULL;
+    }
+    for (struct link *item = r->proposed.next; item != &r->proposed; item = item->next) {
+        struct replica_write *op = CONTAINER(item, struct replica_write, link);
+        if (op->command.id.sequence == c->id.sequence && op->term == r->status.term &&
+            memcmp(op->command.id.client, c->id.client, sizeof c->id.client) == 0) {
+            return op;
+        }
+    }
+    return NULL;
+}
+
 void replica_write(struct replica *r, struct replica_write *op)
 {
-    op->index = 0;
-    op->proposed_ms = 0;
-    list_push(&r->queue, &op->link);
+    struct replica_write *first = replica_find_copy(r, &op->command);
+    op->has_joined = first != NULL;
+    op->index = op->has_joined ? first->index : 0;
+    op->term = r->status.term;
+    op->proposed_ms = op->has_joined ? first->proposed_ms : 0;
+    list_push(op->has_joined ? first->link.next : &r->queue, &op->link);
     replica_stir(r);
 }
 

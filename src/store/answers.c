@@ -64,7 +64,7 @@ struct answers_head {
 };
 
 struct answers_slot {
-    uint64_t time; /* log time when it was last asked for */
+    uint64_t time; /* log time of its last copy in the log */
     uint64_t sequence;
     uint64_t id;
     uint64_t version;
@@ -215,25 +215,35 @@ static dkv_err answers_fit(struct answers *c, struct answers_one *one, uint32_t 
     return fits ? DKV_OK : answers_renew(c, one, one->bytes, slots);
 }
 
-/* Find a client, and see to it that its record may be changed. */
-static dkv_err answers_open(struct answers *c, const uint8_t *name, struct answers_one *one)
+/* Find a client: all but one->bytes. NULL: it is a new one. */
+static const struct record *answers_find(const struct answers *c, const uint8_t *name,
+                                         struct answers_one *one)
 {
     *one = (struct answers_one){0};
     memcpy(one->name, name, ANSWERS_NAME_BYTES);
     const struct record *r = tree_find(c->tree, slice_of(name, ANSWERS_NAME_BYTES));
+    if (r != NULL) {
+        struct slice value = record_value(r);
+        one->slots = (uint32_t)(value.len - ANSWERS_HEAD_BYTES) / ANSWERS_SLOT_BYTES;
+        one->head = answers_read_head(value.data);
+    }
+    return r;
+}
+
+/* The same, and see to it that its record may be changed. */
+static dkv_err answers_open(struct answers *c, const uint8_t *name, struct answers_one *one)
+{
+    const struct record *r = answers_find(c, name, one);
     if (r == NULL) {
         return DKV_OK;
     }
-    struct slice value = record_value(r);
-    one->slots = (uint32_t)(value.len - ANSWERS_HEAD_BYTES) / ANSWERS_SLOT_BYTES;
-    one->head = answers_read_head(value.data);
     one->bytes = tree_edit(c->tree, r);
-    return one->bytes != NULL ? DKV_OK : answers_renew(c, one, value.data, one->slots);
+    return one->bytes != NULL ? DKV_OK : answers_renew(c, one, record_value(r).data, one->slots);
 }
 
 /* ---- answers of a client ------------------------------------------------------------------------------ */
 
-/* The end of what was last asked for at that time. */
+/* The end of what was last logged at that time. */
 static uint64_t answers_end(uint64_t time)
 {
     return time > UINT64_MAX - ANSWER_KEPT_MS ? UINT64_MAX : time + ANSWER_KEPT_MS;
@@ -273,7 +283,7 @@ static void answers_insert(struct answers_one *one, const struct answers_slot *s
     one->head.answers++;
 }
 
-/* Forget answers of a client, from the first one on: those below lowest, and those that were last asked for
+/* Forget answers of a client, from the first one on: those below lowest, and those that were last logged
  * too long before log_time. Its head is to be written then. */
 static dkv_err answers_forget(struct answers *c, struct answers_one *one, uint64_t log_time)
 {
@@ -462,6 +472,28 @@ static enum answers_verdict answers_refuse(struct state_result *out, dkv_err err
     return ANSWERS_REFUSED;
 }
 
+/* An answer of that sequence, in slot *at, which the client has not disowned. */
+static bool answers_has(const struct answers_one *one, uint64_t sequence, uint32_t *at)
+{
+    *at = answers_seek(one, sequence);
+    return *at < one->head.answers && answers_read_slot(one, *at).sequence == sequence &&
+           sequence >= one->head.lowest;
+}
+
+bool answers_recall(const struct answers *c, const struct write_id *id, uint64_t log_time,
+                    struct state_result *out)
+{
+    struct answers_one one;
+    uint32_t at;
+    const struct record *r = answers_find(c, id->client, &one);
+    one.bytes = r == NULL ? NULL : (uint8_t *)(uintptr_t)record_value(r).data; /* it is only read */
+    if (!answers_has(&one, id->sequence, &at) || answers_end(answers_read_slot(&one, at).time) < log_time) {
+        return false;
+    }
+    answers_read(c, &one, at, out);
+    return true;
+}
+
 enum answers_verdict answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
                                   struct state_result *out)
 {
@@ -475,9 +507,8 @@ enum answers_verdict answers_look(struct answers *c, const struct write_id *id, 
     if (err != DKV_OK) {
         return answers_refuse(out, err);
     }
-    uint32_t at = answers_seek(one, id->sequence);
-    bool known = at < one->head.answers && answers_read_slot(one, at).sequence == id->sequence;
-    if (known && id->sequence >= one->head.lowest) {
+    uint32_t at;
+    if (answers_has(one, id->sequence, &at)) {
         answers_repeat(c, at, log_time, out);
         return ANSWERS_REPEATED;
     }

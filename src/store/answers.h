@@ -1,7 +1,7 @@
 /* answers.h - what a shard remembers of writes, so that each is applied once however often it comes.
  *
  * Per client and sequence the answer is kept at least until the client says that it never asks again (lowest
- * unanswered above it), or until it has not been asked for in ANSWER_KEPT_MS of log time. Per client the
+ * unanswered above it), or until no copy was logged in ANSWER_KEPT_MS of log time. Per client the
  * lowest unanswered is kept as long as any of its answers, and ANSWER_KEPT_MS longer. A write below it is a
  * late copy of one whose answer arrived: refused. Nothing is ever evicted to make room: a full table refuses
  * what it has no room for (Lamport's exactly-once needs the memory of every client that may ask again; see
@@ -37,6 +37,11 @@ enum answers_verdict {
  * use. */
 enum answers_verdict answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
                                   struct state_result *out);
+
+/* Is the answer to that write remembered, and not due to be forgotten at that log time? Then *out is as by
+ * ANSWERS_REPEATED. Nothing changes: it is kept no longer for that. */
+bool answers_recall(const struct answers *c, const struct write_id *id, uint64_t log_time,
+                    struct state_result *out);
 
 /* Keep the answer of the command that ANSWERS_NEW was said of last; any err but DKV_NO_MEMORY is an answer.
  * DKV_NO_MEMORY: the table is of no further use. */

@@ -232,6 +232,12 @@ uint64_t state_answers_memory_if_due(const struct state *s, uint64_t log_time)
     return answers_next_due(s->answers) < log_time ? answers_memory(s->answers) : 0;
 }
 
+bool state_recall(const struct state *s, const struct write_id *id, uint64_t log_time,
+                  struct state_result *out)
+{
+    return answers_recall(s->answers, id, log_time, out);
+}
+
 /* ---- views -------------------------------------------------------------------------------------------- */
 
 struct state_view *state_view_open(struct state *s)

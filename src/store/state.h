@@ -115,6 +115,10 @@ uint64_t state_memory(const struct state *s); /* about what all tables take, wit
 /* What remembered answers take, if a write at that log time would look for some to forget; else 0. */
 uint64_t state_answers_memory_if_due(const struct state *s, uint64_t log_time);
 
+/* Is the answer to that write still kept at that log time? Then *out is what a copy of it would get. */
+bool state_recall(const struct state *s, const struct write_id *id, uint64_t log_time,
+                  struct state_result *out);
+
 /* A frozen view: writes go on, the view does not change. Only one thread may use one view; state_view_close()
  * runs on the loop's thread and frees what only the view still held, in slices of at most 200 microseconds:
  * it returns false until it is done and wants to be called again. */

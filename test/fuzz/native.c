@@ -55,7 +55,7 @@ static bool native_is_same_reply(const struct reply *a, const struct reply *b)
            a->id == b->id && a->version == b->version && a->shard == b->shard && a->index == b->index &&
            a->epoch == b->epoch && slice_eq(a->node, b->node) && slice_eq(a->leader, b->leader) &&
            a->consistency == b->consistency && a->forwarded == b->forwarded && a->ttl_ms == b->ttl_ms &&
-           a->count == b->count && a->more == b->more && a->repeated == b->repeated &&
+           a->count == b->count && a->more == b->more && a->repeated == b->repeated && a->busy == b->busy &&
            a->log_time == b->log_time && a->has_bound == b->has_bound && a->stale_ms == b->stale_ms &&
            slice_eq(a->token, b->token);
 }

@@ -376,14 +376,14 @@ START_TEST(a_back_off_grows_and_stays_within_its_bounds)
     probe_start(&r, &p, OP_PUT);
     while (rig_until_dial(&r)) {
         uint64_t gap = r.now_ms - last_ms;
-        ck_assert(last_ms == 0 || (gap >= CLIENT_BACKOFF_MIN_MS / 2 && gap <= CLIENT_BACKOFF_MAX_MS));
+        ck_assert(last_ms == 0 || (gap >= BACKOFF_MIN_MS / 2 && gap <= BACKOFF_MAX_MS));
         gap_max = last_ms != 0 && gap > gap_max ? gap : gap_max;
         last_ms = r.now_ms;
         rig_close(&r, r.last_dialed, "connection refused");
     }
     ck_assert_int_eq(p.err, DKV_UNAVAILABLE);
-    ck_assert_uint_gt(gap_max, CLIENT_BACKOFF_MAX_MS / 2);
-    ck_assert_uint_gt(r.dials, RIG_TIMEOUT / CLIENT_BACKOFF_MAX_MS);
+    ck_assert_uint_gt(gap_max, BACKOFF_MAX_MS / 2);
+    ck_assert_uint_gt(r.dials, RIG_TIMEOUT / BACKOFF_MAX_MS);
     rig_fini(&r);
 }
 END_TEST

@@ -24,6 +24,7 @@ struct town {
     bool down[TOWN_DOORS];            /* refuses connections */
     bool hangs[TOWN_DOORS];           /* accepts, and says nothing more */
     bool cut_off[TOWN_DOORS];         /* reaches no leader, and says so */
+    bool is_busy;                     /* every leader is */
     struct {
         struct rig_sent sent;
         enum op op;
@@ -124,6 +125,8 @@ static void town_answer(struct town *t, unsigned i)
     } else if (shard != 0) {
         rep.leader = slice_str(t->map->nodes[leader - 1].name);
         rep.node = rep.leader;
+        rep.busy = t->is_busy;
+        rep.err = t->is_busy ? DKV_UNAVAILABLE : DKV_OK;
         rep.forwarded = leader != town_node(t, sent.conn);
     }
     rep.value = buf_slice(&body);
@@ -303,7 +306,7 @@ START_TEST(what_comes_to_nothing_at_the_leader_is_repeated_at_home)
     uint64_t begun_ms = t.rig.now_ms;
     t.leader[2] = 3; /* as the others have found */
     ck_assert_uint_eq(town_put(&t, 2), 1);
-    ck_assert_uint_le(t.rig.now_ms, begun_ms + t.rig.core.patience_ms + CLIENT_BACKOFF_MAX_MS);
+    ck_assert_uint_le(t.rig.now_ms, begun_ms + t.rig.core.patience_ms + BACKOFF_MAX_MS);
     ck_assert_uint_eq(t.rig.core.home, 0);
     ck_assert_uint_eq(town_put(&t, 2), 3);
 
@@ -311,6 +314,91 @@ START_TEST(what_comes_to_nothing_at_the_leader_is_repeated_at_home)
     unsigned dials = t.rig.dials;
     town_ask(&t, &(struct request){.op = OP_PUT, .key = town_key(&t, 5), .timeout_ms = 500}, DKV_UNAVAILABLE);
     ck_assert_uint_eq(t.rig.dials, dials + 3); /* the one that hangs, and the two doors that were not tried */
+    town_fini(&t);
+}
+END_TEST
+
+static struct request town_write(const struct town *t, uint32_t shard, size_t bytes)
+{
+    static const uint8_t value[SHORT_BYTES];
+    return (struct request){.op = OP_PUT, .key = town_key(t, shard), .value = slice_of(value, bytes)};
+}
+
+/* The leader of the last copy says after so long that it is busy. */
+static void town_refuse_after(struct town *t, uint64_t ms)
+{
+    bool *hangs = &t->hangs[town_node(t, t->rig.last.conn)];
+    rig_pass(&t->rig, ms);
+    t->is_busy = true;
+    *hangs = false;
+    town_talk(t);
+    t->is_busy = false;
+    *hangs = true;
+}
+
+START_TEST(a_long_write_rests_and_goes_to_a_busy_leader_again_while_there_is_time)
+{
+    const uint64_t waited_ms = RIG_TIMEOUT / 4;
+    const uint32_t shard = 1 + (uint32_t)_i; /* led at home, or elsewhere */
+    struct town t;
+    struct probe p;
+    town_init(&t, TOWN_NODES, 3);
+    town_settle(&t);
+    t.hangs[t.leader[shard]] = true;
+    const struct request q = town_write(&t, shard, SHORT_BYTES);
+    town_begin(&t, &p, &q);
+    town_refuse_after(&t, waited_ms);
+    uint64_t refused_ms = t.rig.now_ms;
+    ck_assert(rig_until_request(&t.rig));
+    ck_assert_uint_ge(t.rig.now_ms, refused_ms + waited_ms / 2);
+    ck_assert_uint_le(t.rig.now_ms, refused_ms + waited_ms + BACKOFF_MIN_MS);
+    ck_assert_uint_eq(town_node(&t, t.rig.last.conn), t.leader[shard]);
+    ck_assert_uint_eq(t.rig.core.home, 0);
+
+    /* The next rest would end well before the deadline, but less than a wait before it. */
+    town_refuse_after(&t, (p.call.deadline_ms - t.rig.now_ms) * 2 / 5);
+    town_wait(&t, &p);
+    ck_assert_int_eq(p.err, DKV_UNAVAILABLE);
+    ck_assert_uint_eq(p.call.attempts, 2);
+    town_fini(&t);
+}
+END_TEST
+
+START_TEST(a_short_write_does_not_rest_for_a_busy_leader)
+{
+    struct town t;
+    struct probe p;
+    town_init(&t, TOWN_NODES, 3);
+    town_settle(&t);
+    t.hangs[2] = true;
+    const struct request q = town_write(&t, 2, 100);
+    town_begin(&t, &p, &q);
+    town_refuse_after(&t, RIG_TIMEOUT / 4);
+    uint64_t refused_ms = t.rig.now_ms;
+    town_wait(&t, &p);
+    ck_assert_int_eq(p.err, DKV_OK);
+    ck_assert_uint_le(t.rig.now_ms, refused_ms + BACKOFF_MIN_MS);
+    town_fini(&t);
+}
+END_TEST
+
+START_TEST(a_leader_that_was_busy_and_then_hangs_is_left)
+{
+    struct town t;
+    struct probe p;
+    town_init(&t, TOWN_NODES, 3);
+    town_settle(&t);
+    t.hangs[2] = true;
+    const struct request q = town_write(&t, 2, SHORT_BYTES);
+    town_begin(&t, &p, &q);
+    town_refuse_after(&t, 100);
+    t.leader[2] = 3; /* as the others have found */
+    ck_assert(rig_until_request(&t.rig));
+    uint64_t sent_ms = t.rig.now_ms;
+    town_wait(&t, &p);
+    ck_assert_uint_le(t.rig.now_ms, sent_ms + t.rig.core.patience_ms + BACKOFF_MAX_MS);
+    ck_assert_int_eq(p.err, DKV_OK);
+    ck_assert_uint_eq(p.call.attempts, 3);
     town_fini(&t);
 }
 END_TEST
@@ -350,7 +438,7 @@ START_TEST(a_node_that_refused_one_call_takes_others_while_the_next_home_is_sile
 
     t.hangs[2] = false; /* the refused one has waited for it, and from now on all go there */
     t.leader[5] = 2;
-    t.rig.now_ms += CLIENT_BACKOFF_MAX_MS;
+    t.rig.now_ms += BACKOFF_MAX_MS;
     town_talk(&t);
     ck_assert(refused.done && refused.err == DKV_OK);
     ck_assert_uint_eq(refused.call.attempts, 2);
@@ -590,6 +678,9 @@ Suite *direct_suite(void)
     tcase_add_test(t, who_asks_once_does_not_ask_for_the_map);
     tcase_add_test(t, an_answer_tells_of_a_new_leader);
     tcase_add_test(t, what_comes_to_nothing_at_the_leader_is_repeated_at_home);
+    tcase_add_loop_test(t, a_long_write_rests_and_goes_to_a_busy_leader_again_while_there_is_time, 0, 2);
+    tcase_add_test(t, a_short_write_does_not_rest_for_a_busy_leader);
+    tcase_add_test(t, a_leader_that_was_busy_and_then_hangs_is_left);
     tcase_add_test(t, a_leader_that_cannot_be_reached_is_asked_by_way_of_home);
     tcase_add_test(t, a_node_that_refused_one_call_takes_others_while_the_next_home_is_silent);
     tcase_add_loop_test(t, a_call_gets_past_a_node_that_refuses_it_and_another_that_is_no_good, 0, 3);

@@ -170,7 +170,7 @@ START_TEST(a_request_that_brings_an_identity_keeps_it)
         ck_assert_uint_gt(r.last.until, rig_node_ms(&r));
         rig_close(&r, r.last.conn, "broken");
         rig_come_up(&r);
-        rig_pass(&r, CLIENT_BACKOFF_MAX_MS);
+        rig_pass(&r, BACKOFF_MAX_MS);
     }
     rig_fini(&r);
 }
@@ -234,9 +234,9 @@ START_TEST(just_before_the_deadline_all_is_sent_again_but_a_write_that_is_known_
     once_init(&r, 1);
     probe_start(&r, &p, &(struct request){.op = cases[_i].op});
     rig_come_up(&r);
-    rig_pass(&r, RIG_TIMEOUT - CLIENT_LAST_MS / 2);
+    rig_pass(&r, RIG_TIMEOUT - BACKOFF_LAST_MS / 2);
     rig_answer(&r, &r.last, cases[_i].answer);
-    rig_pass(&r, CLIENT_LAST_MS);
+    rig_pass(&r, BACKOFF_LAST_MS);
     ck_assert_uint_eq(r.requests, cases[_i].requests);
     ck_assert_int_eq(p.err, cases[_i].end);
     rig_fini(&r);
@@ -306,7 +306,7 @@ START_TEST(a_node_that_refuses_the_greeting_or_answers_something_else_is_left_at
     rig_connect(&r, r.last_dialed);
     struct rig_sent hello = {.id = r.hello_id[r.last_dialed] + (uint32_t)_i, .conn = r.last_dialed};
     rig_answer(&r, &hello, DKV_LIMIT);
-    rig_pass(&r, CLIENT_BACKOFF_MAX_MS);
+    rig_pass(&r, BACKOFF_MAX_MS);
     ck_assert_uint_eq(r.requests, 0);
     ck_assert_uint_eq(r.conns[r.last_dialed].endpoint, 1);
     rig_fini(&r);
@@ -447,7 +447,7 @@ START_TEST(an_old_clock_is_asked_for_again_before_a_write_and_when_one_is_too_la
     rig_tick(&r);
     if (_i == 1) {
         rig_answer(&r, &r.last, DKV_TOO_LATE);
-        rig_pass(&r, CLIENT_BACKOFF_MAX_MS);
+        rig_pass(&r, BACKOFF_MAX_MS);
     }
     ck_assert(r.hello_out[read.conn]);
     rig_answer(&r, &read, DKV_OK); /* others are answered meanwhile */
@@ -473,7 +473,7 @@ START_TEST(too_late_is_repeated_when_the_time_was_over)
     r.now_ms += WRITE_LIFE_MS;
     rig_answer(&r, &r.last, DKV_TOO_LATE);
     ck_assert_uint_eq(p.fired, 0);
-    rig_pass(&r, CLIENT_BACKOFF_MAX_MS);
+    rig_pass(&r, BACKOFF_MAX_MS);
     rig_greet(&r, r.last.conn, RIG_CLUSTER);
     ck_assert(rig_until_request(&r));
     ck_assert_uint_eq(r.last.until, rig_node_ms(&r) + WRITE_LIFE_MS);

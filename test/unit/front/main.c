@@ -39,6 +39,7 @@ int main(void)
     srunner_add_suite(runner, flood_suite());
     srunner_add_suite(runner, follower_suite());
     srunner_add_suite(runner, headroom_suite());
+    srunner_add_suite(runner, copies_suite());
     srunner_add_suite(runner, http_suite());
     srunner_add_suite(runner, http_head_suite());
     srunner_add_suite(runner, http_watch_suite());

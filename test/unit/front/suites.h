@@ -37,6 +37,7 @@ Suite *deadlines_suite(void);
 Suite *http_suite(void);
 Suite *http_head_suite(void);
 Suite *http_watch_suite(void);
+Suite *copies_suite(void);
 Suite *lives_suite(void);
 Suite *scrub_suite(void);
 Suite *sessions_suite(void);

@@ -228,6 +228,7 @@ static struct reply random_reply(struct rng *rng)
     rep.count = random_number(rng);
     rep.more = random_bool(rng);
     rep.repeated = random_bool(rng);
+    rep.busy = random_bool(rng);
     rep.log_time = random_number(rng);
     rep.has_bound = random_bool(rng);
     rep.stale_ms = rep.has_bound ? random_number(rng) : 0;
@@ -253,6 +254,7 @@ static void check_same_reply(const struct reply *a, const struct reply *b)
     ck_assert_uint_eq(a->count, b->count);
     ck_assert(a->more == b->more);
     ck_assert(a->repeated == b->repeated);
+    ck_assert(a->busy == b->busy);
     ck_assert_uint_eq(a->log_time, b->log_time);
     ck_assert(a->has_bound == b->has_bound);
     ck_assert_uint_eq(a->stale_ms, b->stale_ms);

@@ -1,0 +1,235 @@
+/* test_copies.c - long writes where answers are slow: their copies need no entries, and a leader without room
+ * says whether it is only busy. */
+#include "base/limits.h"
+#include "lib/asserts.h"
+#include "proto/token.h"
+#include "unit/front/ask.h"
+#include "unit/front/suites.h"
+
+#define SHARD      1u
+#define LONG_BYTES (16u << 10)
+#define CROWD      40u /* of the longest writes: more than may be in flight */
+
+static const uint32_t leader = 1;
+static const uint32_t follower = 2;
+
+static struct world *world;
+static struct asked first;
+static struct asked copy;
+
+static void setup(void)
+{
+    world = running_large(3, SHARD);
+    net_sim_calm(world->net);
+    ck_assert_uint_eq(world_leader(world, SHARD), leader);
+    index_of(world, "k"); /* the follower hears the log time */
+}
+
+static void teardown(void)
+{
+    world_free(world);
+}
+
+static void slow_disks(uint64_t write_ms)
+{
+    for (uint32_t node = 1; node <= 3; node++) {
+        world->hosts[node].write_ms = write_ms;
+    }
+}
+
+static uint64_t entries(void)
+{
+    return replica_status(world_replica(world, leader, SHARD))->last;
+}
+
+static struct request write_of(uint8_t client, uint64_t sequence, size_t bytes)
+{
+    static const uint8_t value[VALUE_BYTES_MAX];
+    return (struct request){.op = OP_PUT,
+                            .key = slice_str("k"),
+                            .value = slice_of(value, bytes),
+                            .id = {.client = {client}, .sequence = sequence, .lowest_unanswered = sequence},
+                            .want_token = true};
+}
+
+/* Returns by how many entries the log has grown a moment later. */
+static uint64_t send(uint32_t node, struct request q, struct asked *a)
+{
+    uint64_t before = entries();
+    q.until = node_clock(world->hosts[node].node) + WRITE_LIFE_MS;
+    ask_begin(world, node, q, a);
+    pass_ms(world, 20);
+    return entries() - before;
+}
+
+static void check_copy_is_answered_as_first(void)
+{
+    ck_assert(first.done && copy.done);
+    ck_assert_int_eq(first.reply.err, DKV_OK);
+    ck_assert_int_eq(copy.reply.err, DKV_OK);
+    ck_assert(!first.reply.repeated && copy.reply.repeated);
+    ck_assert_uint_eq(copy.reply.id, first.reply.id);
+    ck_assert_uint_eq(copy.reply.version, 1);
+    ck_assert_uint_ge(copy.reply.index, first.reply.id);
+    struct token seen;
+    ck_assert_int_eq(token_decode(asked_token(&copy), &seen), DKV_OK);
+    ck_assert_uint_eq(seen.n, 1);
+    ck_assert_uint_ge(seen.place[0].index, first.reply.id);
+    token_fini(&seen);
+}
+
+START_TEST(a_long_copy_waits_for_the_entry_of_the_first)
+{
+    const bool is_short = _i == 2;
+    const struct request q = write_of(1, 1, LONG_BYTES - is_short);
+    slow_disks(100);
+    ck_assert_uint_eq(send(leader, q, &first), 1);
+    ck_assert_uint_eq(send(_i == 1 ? follower : leader, q, &copy), is_short);
+    ck_assert(!copy.done);
+    pass_ms(world, 500);
+    check_copy_is_answered_as_first();
+}
+END_TEST
+
+START_TEST(a_long_copy_of_what_was_applied_waits_for_no_disk_and_needs_no_memory)
+{
+    const struct request q = write_of(1, 1, LONG_BYTES);
+    ck_assert_uint_eq(send(leader, q, &first), 1);
+    slow_disks(100);
+    router_set_limits(world->hosts[leader].router, &(struct router_limits){.memory = 1});
+    ck_assert_uint_eq(send(_i == 1 ? follower : leader, q, &copy), 0);
+    check_copy_is_answered_as_first();
+}
+END_TEST
+
+/* Only entries make a shard forget, and it has had none. */
+START_TEST(an_answer_whose_time_is_over_is_not_recalled)
+{
+    const struct request q = write_of(1, 1, LONG_BYTES);
+    send(leader, q, &first);
+    pass_ms(world, ANSWER_KEPT_MS + 1000);
+    send(leader, q, &copy);
+    pass_ms(world, 100);
+    ck_assert(!copy.reply.repeated);
+    ck_assert_uint_eq(copy.reply.version, 2);
+}
+END_TEST
+
+START_TEST(another_client_or_number_is_another_write)
+{
+    slow_disks(_i / 2 == 0 ? 100 : 0);
+    send(leader, write_of(1, 1, LONG_BYTES), &first);
+    ck_assert_uint_eq(
+        send(leader, _i % 2 == 0 ? write_of(2, 1, LONG_BYTES) : write_of(1, 2, LONG_BYTES), &copy), 1);
+    pass_ms(world, 500);
+    ck_assert_uint_eq(copy.reply.version, 2);
+}
+END_TEST
+
+/* Its client would take it for the verdict on all copies. */
+START_TEST(a_refusal_that_is_not_remembered_is_not_told_as_repeated)
+{
+    send(leader, write_of(1, 5, LONG_BYTES), &first); /* disowns what is below */
+    slow_disks(100);
+    ck_assert_uint_eq(send(leader, write_of(1, 2, LONG_BYTES), &first), 1);
+    ck_assert_uint_eq(send(leader, write_of(1, 2, LONG_BYTES), &copy), 0);
+    pass_ms(world, 500);
+    ck_assert_int_eq(copy.reply.err, DKV_TOO_LATE);
+    ck_assert(!copy.reply.repeated);
+}
+END_TEST
+
+START_TEST(a_state_in_doubt_is_not_asked_what_it_remembers)
+{
+    const struct request q = write_of(1, 1, LONG_BYTES);
+    struct replica *r = world_replica(world, leader, SHARD);
+    send(leader, q, &first);
+    struct replica_write op = {.command = {.id = q.id, .value = q.value}};
+    ck_assert(replica_recall(r, &op, world->now_ms));
+    replica_set_doubt(r, true);
+    ck_assert(!replica_recall(r, &op, world->now_ms));
+}
+END_TEST
+
+/* Both wait for an entry that the next leader overwrites. */
+START_TEST(neither_is_applied_when_the_entry_of_the_first_is_lost)
+{
+    const struct request q = write_of(1, 1, LONG_BYTES);
+    cut_off(world, leader, true);
+    ck_assert_uint_eq(send(leader, q, &first), 1);
+    ck_assert_uint_eq(send(leader, q, &copy), 0);
+    pass_ms(world, 1000);
+    ck_assert(!first.done && !copy.done);
+    cut_off(world, leader, false);
+    pass_ms(world, 5000);
+    ck_assert(first.done && copy.done);
+    ck_assert_int_eq(first.reply.err, DKV_UNAVAILABLE);
+    ck_assert_int_eq(copy.reply.err, DKV_UNAVAILABLE);
+}
+END_TEST
+
+/* The entry of the first was overwritten, and the log is still too short for anybody to have noticed. */
+START_TEST(a_copy_does_not_wait_for_an_entry_of_an_earlier_term)
+{
+    static struct asked before[CROWD];
+    const struct request q = write_of(1, 1, LONG_BYTES);
+    cut_off(world, leader, true);
+    for (unsigned i = 0; i < CROWD; i++) {
+        ask_begin(world, leader, put("other", "v"), &before[i]);
+    }
+    pass_ms(world, 1);
+    struct request patient = q;
+    patient.timeout_ms = 30000;
+    ck_assert_uint_eq(send(leader, patient, &first), 1);
+    pass_ms(world, 1000);
+    cut_off(world, leader, false);
+    pass_ms(world, 20000);
+    ck_assert_uint_eq(world_leader(world, SHARD), leader);
+    ck_assert(!first.done);
+    ck_assert_uint_eq(send(leader, q, &copy), 1);
+    ck_assert(copy.done);
+    ck_assert_int_eq(copy.reply.err, DKV_OK);
+    pass_ms(world, 10000);
+}
+END_TEST
+
+START_TEST(a_leader_without_room_is_busy_only_while_writes_are_applied)
+{
+    static struct asked crowd[CROWD];
+    const bool is_stuck = _i == 2;
+    const struct request earlier = write_of(CROWD + 2, 1, LONG_BYTES);
+    send(leader, earlier, &first);
+    slow_disks(is_stuck ? 1000 : 50);
+    for (unsigned i = 0; i < CROWD; i++) {
+        ask_begin(world, leader, write_of((uint8_t)(i + 1), 1, VALUE_BYTES_MAX), &crowd[i]);
+    }
+    struct request q = write_of(CROWD + 1, 1, 1);
+    q.timeout_ms = 2 * WORLD_ELECTION_MS;
+    send(_i == 1 ? follower : leader, q, &copy);
+    send(leader, earlier, &first); /* to remember is no sign of life */
+    ck_assert(first.reply.repeated);
+    pass_ms(world, 10000);
+    ck_assert_int_eq(copy.reply.err, DKV_UNAVAILABLE);
+    ck_assert_str_eq(copy.detail, "the shard gets more writes than its replicas store in time");
+    ck_assert_int_eq(copy.reply.busy, !is_stuck);
+}
+END_TEST
+
+Suite *copies_suite(void)
+{
+    Suite *s = suite_create("copies");
+    TCase *t = tcase_create("copies");
+    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_set_timeout(t, 60);
+    tcase_add_loop_test(t, a_long_copy_waits_for_the_entry_of_the_first, 0, 3);
+    tcase_add_loop_test(t, a_long_copy_of_what_was_applied_waits_for_no_disk_and_needs_no_memory, 0, 2);
+    tcase_add_test(t, an_answer_whose_time_is_over_is_not_recalled);
+    tcase_add_loop_test(t, another_client_or_number_is_another_write, 0, 4);
+    tcase_add_test(t, a_refusal_that_is_not_remembered_is_not_told_as_repeated);
+    tcase_add_test(t, a_state_in_doubt_is_not_asked_what_it_remembers);
+    tcase_add_test(t, neither_is_applied_when_the_entry_of_the_first_is_lost);
+    tcase_add_test(t, a_copy_does_not_wait_for_an_entry_of_an_earlier_term);
+    tcase_add_loop_test(t, a_leader_without_room_is_busy_only_while_writes_are_applied, 0, 3);
+    suite_add_tcase(s, t);
+    return s;
+}
