@@ -169,6 +169,7 @@ START_TEST(a_replica_that_has_paused_shows_no_old_state_to_who_wants_the_latest)
         while (status(follower)->role != ROLE_LEADER) {
             pass_ms(w, 1);
         }
+        pass_ms(w, WORLD_ELECTION_MS / 4); /* all of it takes about as long as a read may wait */
         ck_assert(!status(follower)->ready);
     }
     struct request g = get(keys[1], READ_LINEARIZABLE);

@@ -61,6 +61,7 @@ START_TEST(nodes_far_apart_read_as_well)
     struct world *w = with_replicas(3);
     struct asked a;
     struct request g = get("none", READ_LINEARIZABLE);
+    net_sim_calm(w->net); /* with a hiccup on top a read would outlast the election timeout */
     for (uint32_t node = 1; node <= 3; node++) {
         net_sim_move(w->net, node, WORLD_HEARTBEAT_MS / 3);
     }
