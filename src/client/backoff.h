@@ -21,9 +21,9 @@
 /* After so many failures in a row: half to all of BACKOFF_MIN_MS, doubling to BACKOFF_MAX_MS. */
 uint64_t backoff_ms(struct rng *rng, unsigned failures);
 
-/* When a call whose last copy has just come to nothing may be sent again; timeout_ms is its client's. Its
- * deadline, which is never, for a write that was certainly not applied so far, when there is no time to hear
- * the same of the next copy. */
+/* When a call whose last copy has just come to nothing may be sent again; timeout_ms is its client's. A write
+ * that was certainly not applied so far waits for its deadline instead, if there is no time to hear the same
+ * of the next copy. */
 uint64_t backoff_until(struct rng *rng, const struct client_call *call, uint64_t timeout_ms, uint64_t now_ms);
 
 #endif

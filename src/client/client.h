@@ -13,13 +13,12 @@
  * Retries: a request whose answer says "not applied" (UNAVAILABLE, NOT_LEADER, WRONG_SHARD, a refused
  * connection) goes to the next endpoint after a short back-off (10 ms doubling to 200, with jitter) until the
  * deadline; a long write for which the leader was too busy rests longer, and stays with its node (backoff.h).
- * A read is also repeated when the connection broke, and so is a write, with the same identity,
- * when the node's HELLO said that writes are applied once: its second copy is answered what the first one was
- * (struct write_id). Else, and at the deadline, a write that was sent and not answered is DKV_UNKNOWN, and so
- * it is WRITE_LIFE_MS after a copy of which nobody knows was sent: the shard may forget it then. An endpoint
- * that leaves requests unanswered for a third of the timeout (2 s at most) is left for the next one: its
- * reads move, and its writes where they may be repeated. The only one is dialed anew when a call has ended
- * so.
+ * A read is also repeated when the connection broke, and so is a write, with the same identity, when the
+ * node's HELLO said that writes are applied once: its second copy is answered what the first one was (struct
+ * write_id). Else, and at the deadline, a write that was sent and not answered is DKV_UNKNOWN, and so it is
+ * WRITE_LIFE_MS after a copy of which nobody knows was sent: the shard may forget it then. An endpoint that
+ * leaves requests unanswered for a third of the timeout (2 s at most) is left for the next one: its reads
+ * move, and its writes where they may be repeated. The only one is dialed anew when a call has ended so.
  *
  * A client that is direct learns which node leads which shard, once answers have come by way of others a few
  * times, and asks that one first; what comes to nothing there goes on as above. A node that has refused one
@@ -72,7 +71,7 @@ struct client_call {
     uint64_t not_before_ms; /* private: end of its back-off */
     size_t cost;            /* private: bytes counted as in flight */
     unsigned hung;          /* private: how often it was taken from a silent node */
-    bool met_busy;          /* private: it is long, and its last copy was answered so */
+    bool met_busy;          /* private: it is long, and its last copy found the leader busy */
     bool flying;            /* private: a copy is on its way over a connection that stands, */
     uint32_t message;       /* private: by this number */
     unsigned conn;          /* private: and over this one */

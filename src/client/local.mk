@@ -1,10 +1,10 @@
 noinst_LIBRARIES += libclient.a
 libclient_a_CFLAGS = $(SHARED_CFLAGS)
 libclient_a_SOURCES = \
+	src/client/backoff.c src/client/backoff.h \
 	src/client/client.c src/client/client.h src/client/client_internal.h \
 	src/client/dkv.c src/client/dkv_ask.c src/client/dkv_internal.h src/client/dkv_take.c include/dkv.h \
 	src/client/hello.c src/client/hello.h \
-	src/client/backoff.c src/client/backoff.h \
 	src/client/identity.c src/client/identity.h \
 	src/client/pool.c \
 	src/client/route.c src/client/route.h \

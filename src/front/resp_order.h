@@ -11,7 +11,8 @@
  * Reads that are under way together may be answered by different replicas, as when this node loses sight of
  * a leader. So the store is asked again when an answer comes before that to a former read of the same key, or
  * is older. How old it is nobody can say of keys on several shards, and commands about more than
- * ORDER_KEYS_MAX keys are not compared at all.
+ * ORDER_KEYS_MAX keys are not compared at all. Reads of one key that keep overtaking each other, as GETs do
+ * MGETs, may so come to take a round trip each.
  *
  * Each waits for former ones alone, so nobody waits for ever. Those about one key that wait already go on
  * as one (resp_bundle.h). Two commands without a common key take effect in any order, reads too.
