@@ -318,10 +318,15 @@ START_TEST(what_comes_to_nothing_at_the_leader_is_repeated_at_home)
 }
 END_TEST
 
-static struct request town_write(const struct town *t, uint32_t shard, size_t bytes)
+/* A settled town, and a put of so many bytes that waits at the leader of that shard. */
+static void town_init_waiting(struct town *t, struct probe *p, uint32_t shard, size_t bytes)
 {
     static const uint8_t value[SHORT_BYTES];
-    return (struct request){.op = OP_PUT, .key = town_key(t, shard), .value = slice_of(value, bytes)};
+    town_init(t, TOWN_NODES, 3);
+    town_settle(t);
+    t->hangs[t->leader[shard]] = true;
+    town_begin(t, p,
+               &(struct request){.op = OP_PUT, .key = town_key(t, shard), .value = slice_of(value, bytes)});
 }
 
 /* The leader of the last copy says after so long that it is busy. */
@@ -342,11 +347,7 @@ START_TEST(a_long_write_rests_and_goes_to_a_busy_leader_again_while_there_is_tim
     const uint32_t shard = 1 + (uint32_t)_i; /* led at home, or elsewhere */
     struct town t;
     struct probe p;
-    town_init(&t, TOWN_NODES, 3);
-    town_settle(&t);
-    t.hangs[t.leader[shard]] = true;
-    const struct request q = town_write(&t, shard, SHORT_BYTES);
-    town_begin(&t, &p, &q);
+    town_init_waiting(&t, &p, shard, SHORT_BYTES);
     town_refuse_after(&t, waited_ms);
     uint64_t refused_ms = t.rig.now_ms;
     ck_assert(rig_until_request(&t.rig));
@@ -368,11 +369,7 @@ START_TEST(a_short_write_does_not_rest_for_a_busy_leader)
 {
     struct town t;
     struct probe p;
-    town_init(&t, TOWN_NODES, 3);
-    town_settle(&t);
-    t.hangs[2] = true;
-    const struct request q = town_write(&t, 2, 100);
-    town_begin(&t, &p, &q);
+    town_init_waiting(&t, &p, 2, 100);
     town_refuse_after(&t, RIG_TIMEOUT / 4);
     uint64_t refused_ms = t.rig.now_ms;
     town_wait(&t, &p);
@@ -386,11 +383,7 @@ START_TEST(a_leader_that_was_busy_and_then_hangs_is_left)
 {
     struct town t;
     struct probe p;
-    town_init(&t, TOWN_NODES, 3);
-    town_settle(&t);
-    t.hangs[2] = true;
-    const struct request q = town_write(&t, 2, SHORT_BYTES);
-    town_begin(&t, &p, &q);
+    town_init_waiting(&t, &p, 2, SHORT_BYTES);
     town_refuse_after(&t, 100);
     t.leader[2] = 3; /* as the others have found */
     ck_assert(rig_until_request(&t.rig));

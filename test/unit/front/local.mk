@@ -16,9 +16,9 @@ test_front_SOURCES = \
 	test/unit/front/test_cluster.c \
 	test/unit/front/test_bounds.c \
 	test/unit/front/test_bulkhead.c \
+	test/unit/front/test_copies.c \
 	test/unit/front/test_crowd.c \
 	test/unit/front/test_cursors.c \
-	test/unit/front/test_copies.c \
 	test/unit/front/test_deadlines.c \
 	test/unit/front/test_disks.c \
 	test/unit/front/test_door.c \
