@@ -22,4 +22,10 @@ static inline uint64_t rng_below(struct rng *r, uint64_t n)
     return n == 0 ? 0 : rng_next(r) % n;
 }
 
+/* Half of n to n: for waits, so that those who failed together do not come back together. */
+static inline uint64_t rng_spread(struct rng *r, uint64_t n)
+{
+    return n / 2 + rng_below(r, n / 2 + 1);
+}
+
 #endif

@@ -1,16 +1,11 @@
 /* backoff.c - see backoff.h. */
 #include "client/backoff.h"
 
-static uint64_t backoff_spread(struct rng *rng, uint64_t ms)
-{
-    return ms / 2 + rng_below(rng, ms / 2 + 1);
-}
-
 uint64_t backoff_ms(struct rng *rng, unsigned failures)
 {
     unsigned doublings = failures < 1 ? 0 : failures - 1;
     uint64_t ms = doublings > 5 ? BACKOFF_MAX_MS : BACKOFF_MIN_MS << doublings;
-    return backoff_spread(rng, ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : ms);
+    return rng_spread(rng, ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : ms);
 }
 
 uint64_t backoff_until(struct rng *rng, const struct client_call *call, uint64_t timeout_ms, uint64_t now_ms)
@@ -20,7 +15,7 @@ uint64_t backoff_until(struct rng *rng, const struct client_call *call, uint64_t
     if (call->met_busy) {
         uint64_t waited_ms = now_ms - call->sent_ms;
         uint64_t half_ms = call->deadline_ms > now_ms ? (call->deadline_ms - now_ms) / 2 : 0;
-        next_ms += backoff_spread(rng, waited_ms < half_ms ? waited_ms : half_ms);
+        next_ms += rng_spread(rng, waited_ms < half_ms ? waited_ms : half_ms);
         enough_ms += waited_ms;
     }
     bool is_last =

@@ -5,9 +5,7 @@
  * a crowd which asks again at once leaves it no time to store any; and one that gets into the log with little
  * time left is stored, and yet ends as unknown. So it rests about as long as it has waited in vain, up to
  * half of what time it has left, and only goes on if it can wait as long again. Short writes do not rest:
- * a lease may hang on one. Figures: doc/notes/backpressure.md, "Many large writes".
- *
- * All waits are spread, so that clients that failed together do not come back together. */
+ * a lease may hang on one. Figures: doc/notes/backpressure.md, "Many large writes". */
 #ifndef DKV_CLIENT_BACKOFF_H
 #define DKV_CLIENT_BACKOFF_H
 

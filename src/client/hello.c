@@ -4,6 +4,7 @@
 static void hello_take_endpoints(const struct pack_value *list, struct hello *out)
 {
     uint32_t n = 0;
+    out->endpoint_count = 0;
     if (!pack_get_array(list, &n)) {
         return;
     }
@@ -18,7 +19,6 @@ static void hello_take_endpoints(const struct pack_value *list, struct hello *ou
 
 dkv_err hello_decode(struct pack_doc *doc, struct slice body, struct hello *out)
 {
-    memset(out, 0, offsetof(struct hello, endpoints)); /* those take 16 KiB */
     const struct pack_value *map = NULL;
     dkv_err err = pack_parse(doc, body, &map);
     if (err != DKV_OK) {
@@ -31,6 +31,7 @@ dkv_err hello_decode(struct pack_doc *doc, struct slice body, struct hello *out)
     if (!pack_get_bytes(pack_find(map, "version"), &out->version)) {
         out->version = (struct slice){0};
     }
+    out->now = 0;
     out->exactly_once = pack_get_u64(pack_find(map, "now"), &out->now) &&
                         pack_get_bool(pack_find(map, "exactly_once"), &out->exactly_once) &&
                         out->exactly_once;

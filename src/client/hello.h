@@ -13,7 +13,7 @@ struct hello {
     uint64_t now;         /* ms, by the node's clock */
     bool exactly_once;    /* it takes identities of writes; false if it does not say */
     size_t endpoint_count;
-    struct address endpoints[NODES_MAX]; /* last */
+    struct address endpoints[NODES_MAX];
 };
 
 /* Endpoints that are no addresses, and those past NODES_MAX, are left out. DKV_MALFORMED, DKV_NO_MEMORY. */

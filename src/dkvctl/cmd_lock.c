@@ -118,7 +118,7 @@ static int lock_take(struct holder *h)
             return lock_refused(&rep);
         }
         uint64_t left_ms = (patience_us - now_us) / 1000 + 1;
-        uint64_t pause_ms = again_ms / 2 + rng_below(&rng, again_ms / 2 + 1);
+        uint64_t pause_ms = rng_spread(&rng, again_ms);
         lock_pause(h->ctl, pause_ms < left_ms ? pause_ms : left_ms);
     }
 }

@@ -28,12 +28,24 @@ START_TEST(below_stays_below)
 }
 END_TEST
 
+START_TEST(a_spread_is_half_to_all)
+{
+    struct rng rng = {.state = 1};
+    unsigned seen = 0;
+    for (int i = 0; i < 1000; i++) {
+        seen |= 1u << rng_spread(&rng, 8);
+    }
+    ck_assert_uint_eq(seen, 0x1f0); /* 4 to 8 */
+}
+END_TEST
+
 Suite *rng_suite(void)
 {
     Suite *suite = suite_create("rng");
     TCase *cases = tcase_create("rng");
     tcase_add_test(cases, a_seed_gives_the_same_numbers_for_ever);
     tcase_add_test(cases, below_stays_below);
+    tcase_add_test(cases, a_spread_is_half_to_all);
     suite_add_tcase(suite, cases);
     return suite;
 }
