@@ -274,7 +274,7 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
     }
     const char *what = err_text(reply_outcome(call->request.op, rep));
     client_note(core, conn, slice_or(rep->detail, what), true);
-    call->met_busy = rep->busy && call->cost > SHORT_BYTES;
+    call->met_busy = rep->busy && call->request.value.len > SHORT_BYTES;
     client_wait_again(core, call, conn->heard_ms);
     if (!call->met_busy) { /* else any other node would pass it on to the same leader */
         client_turn_away(core, conn, conn->heard_ms);
@@ -699,7 +699,6 @@ void client_core_call(struct client_core *core, struct client_call *call, uint64
     call->endpoint = NULL;
     call->attempts = 0;
     call->hung = 0;
-    call->met_busy = false;
     call->sent = false;
     call->flying = false;
     call->in_doubt = false;

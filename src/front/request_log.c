@@ -53,8 +53,8 @@ static void request_log_where(const struct router_call *call, struct buf *out)
                    map_node(node_map(router_node(call->router)), call->forward.node)->name, since_ms);
         break;
     case STAGE_WRITE: {
-        uint64_t proposed_ms = call->write.proposed_ms == 0 ? now_ms : call->write.proposed_ms;
-        proposed_ms = proposed_ms > call->stage_ms ? proposed_ms : call->stage_ms; /* an earlier copy was */
+        const struct replica_write *op = &call->write;
+        uint64_t proposed_ms = op->has_joined ? call->stage_ms : op->index == 0 ? now_ms : op->proposed_ms;
         buf_printf(out, " queue_ms=%" PRIu64 " commit_ms=%" PRIu64, proposed_ms - call->stage_ms,
                    now_ms - proposed_ms);
         break;

@@ -72,7 +72,7 @@ struct replica_write {
     uint64_t index;             /* out; private before */
     uint64_t proposed_ms;       /* out: when it was, by now_ms of replica_turn(); 0: never */
     uint64_t term;              /* private */
-    bool has_joined;            /* private: it waits for the entry of an earlier copy */
+    bool has_joined;            /* out: it never was, but waited for the entry of an earlier copy */
     struct link link;           /* private */
 };
 

@@ -8,8 +8,7 @@
 #include "shard/replica_internal.h"
 #include "topo/map.h"
 
-#define PROPOSE_MAX    256u  /* commands of one group_propose */
-#define COPY_LONG_PART 1024u /* of backlog_bytes, so 16 KiB: a value from which on copies are looked for */
+#define PROPOSE_MAX 256u /* commands of one group_propose */
 
 /* Entries that expire keys: one at a time, as long as that keeps up. While there is more to do a pause
  * follows each, in which the loop serves others; else so many ms of expiries share one entry, which is far
@@ -55,10 +54,11 @@ void replica_answer_writes(struct replica *r, uint64_t index, uint64_t term,
 }
 
 /* Copies come when answers are slow, and logging them would make those slower still. A short one costs less
- * than to search for the first copy of every write. */
+ * than to search for the first copy of every write. What is short shrinks with the backlog of tests. */
 static bool replica_may_spare(const struct replica *r, const struct command *c)
 {
-    return c->value.len >= r->config.backlog_bytes / COPY_LONG_PART && write_id_is_set(&c->id) && !r->doubt;
+    size_t short_bytes = r->config.backlog_bytes / (JOURNAL_BACKLOG_BYTES / SHORT_BYTES);
+    return c->value.len > short_bytes && write_id_is_set(&c->id) && !r->doubt;
 }
 
 bool replica_recall(const struct replica *r, struct replica_write *op, uint64_t now_ms)
@@ -92,9 +92,12 @@ void replica_write(struct replica *r, struct replica_write *op)
 {
     struct replica_write *first = replica_find_copy(r, &op->command);
     op->has_joined = first != NULL;
-    op->index = op->has_joined ? first->index : 0;
-    op->term = r->status.term;
-    op->proposed_ms = op->has_joined ? first->proposed_ms : 0;
+    op->index = 0;
+    op->proposed_ms = 0;
+    if (op->has_joined) {
+        op->index = first->index;
+        op->term = first->term;
+    }
     list_push(op->has_joined ? first->link.next : &r->queue, &op->link);
     replica_stir(r);
 }

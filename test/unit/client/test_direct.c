@@ -321,7 +321,7 @@ END_TEST
 /* A settled town, and a put of so many bytes that waits at the leader of that shard. */
 static void town_init_waiting(struct town *t, struct probe *p, uint32_t shard, size_t bytes)
 {
-    static const uint8_t value[SHORT_BYTES];
+    static const uint8_t value[SHORT_BYTES + 1];
     town_init(t, TOWN_NODES, 3);
     town_settle(t);
     t->hangs[t->leader[shard]] = true;
@@ -347,7 +347,7 @@ START_TEST(a_long_write_rests_and_goes_to_a_busy_leader_again_while_there_is_tim
     const uint32_t shard = 1 + (uint32_t)_i; /* led at home, or elsewhere */
     struct town t;
     struct probe p;
-    town_init_waiting(&t, &p, shard, SHORT_BYTES);
+    town_init_waiting(&t, &p, shard, SHORT_BYTES + 1);
     town_refuse_after(&t, waited_ms);
     uint64_t refused_ms = t.rig.now_ms;
     ck_assert(rig_until_request(&t.rig));
@@ -365,11 +365,21 @@ START_TEST(a_long_write_rests_and_goes_to_a_busy_leader_again_while_there_is_tim
 }
 END_TEST
 
+/* Else it would hear nothing before its deadline. */
+START_TEST(a_rest_takes_half_of_the_time_that_is_left_at_most)
+{
+    const struct client_call call = {
+        .request.op = OP_PUT, .attempts = 1, .in_doubt = true, .met_busy = true, .deadline_ms = 5000};
+    struct rng rng = {1};
+    ck_assert_uint_le(backoff_until(&rng, &call, 5000, 4000), 4500 + BACKOFF_MIN_MS);
+}
+END_TEST
+
 START_TEST(a_short_write_does_not_rest_for_a_busy_leader)
 {
     struct town t;
     struct probe p;
-    town_init_waiting(&t, &p, 2, 100);
+    town_init_waiting(&t, &p, 2, SHORT_BYTES);
     town_refuse_after(&t, RIG_TIMEOUT / 4);
     uint64_t refused_ms = t.rig.now_ms;
     town_wait(&t, &p);
@@ -383,7 +393,7 @@ START_TEST(a_leader_that_was_busy_and_then_hangs_is_left)
 {
     struct town t;
     struct probe p;
-    town_init_waiting(&t, &p, 2, SHORT_BYTES);
+    town_init_waiting(&t, &p, 2, SHORT_BYTES + 1);
     town_refuse_after(&t, 100);
     t.leader[2] = 3; /* as the others have found */
     ck_assert(rig_until_request(&t.rig));
@@ -672,6 +682,7 @@ Suite *direct_suite(void)
     tcase_add_test(t, an_answer_tells_of_a_new_leader);
     tcase_add_test(t, what_comes_to_nothing_at_the_leader_is_repeated_at_home);
     tcase_add_loop_test(t, a_long_write_rests_and_goes_to_a_busy_leader_again_while_there_is_time, 0, 2);
+    tcase_add_test(t, a_rest_takes_half_of_the_time_that_is_left_at_most);
     tcase_add_test(t, a_short_write_does_not_rest_for_a_busy_leader);
     tcase_add_test(t, a_leader_that_was_busy_and_then_hangs_is_left);
     tcase_add_test(t, a_leader_that_cannot_be_reached_is_asked_by_way_of_home);

@@ -7,7 +7,7 @@
 #include "unit/front/suites.h"
 
 #define SHARD      1u
-#define LONG_BYTES (16u << 10)
+#define LONG_BYTES (SHORT_BYTES + 1)
 #define CROWD      40u /* of the longest writes: more than may be in flight */
 
 static const uint32_t leader = 1;
@@ -151,6 +151,18 @@ START_TEST(a_state_in_doubt_is_not_asked_what_it_remembers)
 }
 END_TEST
 
+START_TEST(in_quarantine_a_copy_does_not_wait_for_the_first)
+{
+    const struct request q = write_of(1, 1, LONG_BYTES);
+    slow_disks(100);
+    send(leader, q, &first);
+    replica_set_doubt(world_replica(world, leader, SHARD), true);
+    send(leader, q, &copy);
+    ck_assert(!first.done && !copy.call.write.has_joined);
+    pass_ms(world, 10000);
+}
+END_TEST
+
 /* Both wait for an entry that the next leader overwrites. */
 START_TEST(neither_is_applied_when_the_entry_of_the_first_is_lost)
 {
@@ -193,25 +205,46 @@ START_TEST(a_copy_does_not_wait_for_an_entry_of_an_earlier_term)
 }
 END_TEST
 
-START_TEST(a_leader_without_room_is_busy_only_while_writes_are_applied)
+/* Returns a write for which there will be no room. */
+static struct request crowd_the_leader(uint64_t write_ms)
 {
     static struct asked crowd[CROWD];
-    const bool is_stuck = _i == 2;
-    const struct request earlier = write_of(CROWD + 2, 1, LONG_BYTES);
-    send(leader, earlier, &first);
-    slow_disks(is_stuck ? 1000 : 50);
+    slow_disks(write_ms);
     for (unsigned i = 0; i < CROWD; i++) {
         ask_begin(world, leader, write_of((uint8_t)(i + 1), 1, VALUE_BYTES_MAX), &crowd[i]);
     }
     struct request q = write_of(CROWD + 1, 1, 1);
     q.timeout_ms = 2 * WORLD_ELECTION_MS;
-    send(_i == 1 ? follower : leader, q, &copy);
+    return q;
+}
+
+START_TEST(a_leader_without_room_is_busy_only_while_writes_are_applied)
+{
+    const bool is_stuck = _i == 2;
+    const struct request earlier = write_of(CROWD + 2, 1, LONG_BYTES);
+    send(leader, earlier, &first);
+    send(_i == 1 ? follower : leader, crowd_the_leader(is_stuck ? 1000 : 50), &copy);
     send(leader, earlier, &first); /* to remember is no sign of life */
     ck_assert(first.reply.repeated);
     pass_ms(world, 10000);
     ck_assert_int_eq(copy.reply.err, DKV_UNAVAILABLE);
     ck_assert_str_eq(copy.detail, "the shard gets more writes than its replicas store in time");
     ck_assert_int_eq(copy.reply.busy, !is_stuck);
+}
+END_TEST
+
+START_TEST(a_node_without_a_replica_does_not_forget_a_busy_leader)
+{
+    const uint32_t outsider = 4;
+    world_free(world);
+    world = running_large(4, SHARD);
+    net_sim_calm(world->net);
+    ck_assert_ptr_null(world_replica(world, outsider, SHARD));
+    send(outsider, write_of(CROWD + 2, 1, 1), &first);
+    send(outsider, crowd_the_leader(50), &copy);
+    pass_ms(world, 10000);
+    ck_assert(copy.reply.busy);
+    ck_assert_uint_eq(node_leader(world->hosts[outsider].node, SHARD), leader);
 }
 END_TEST
 
@@ -227,9 +260,11 @@ Suite *copies_suite(void)
     tcase_add_loop_test(t, another_client_or_number_is_another_write, 0, 4);
     tcase_add_test(t, a_refusal_that_is_not_remembered_is_not_told_as_repeated);
     tcase_add_test(t, a_state_in_doubt_is_not_asked_what_it_remembers);
+    tcase_add_test(t, in_quarantine_a_copy_does_not_wait_for_the_first);
     tcase_add_test(t, neither_is_applied_when_the_entry_of_the_first_is_lost);
     tcase_add_test(t, a_copy_does_not_wait_for_an_entry_of_an_earlier_term);
     tcase_add_loop_test(t, a_leader_without_room_is_busy_only_while_writes_are_applied, 0, 3);
+    tcase_add_test(t, a_node_without_a_replica_does_not_forget_a_busy_leader);
     suite_add_tcase(s, t);
     return s;
 }

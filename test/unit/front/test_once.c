@@ -40,21 +40,46 @@ static uint32_t follower(struct world *w)
     return world_leader(w, 1) == 1 ? 2 : 1;
 }
 
-START_TEST(answers_that_fill_the_memory_do_not_keep_it_full_for_ever)
+/* 500 clients count once each. */
+static void count_by_many(struct world *w)
 {
-    struct world *w = running(1, 1);
-    struct router *r = w->hosts[1].router;
     for (uint32_t i = 0; i < 500; i++) {
         struct request q = count(w, 1, 1);
         memcpy(q.id.client, &i, sizeof i);
         ck_assert_int_ne(counted(w, 1, &q)[0], '!');
     }
+}
+
+START_TEST(answers_that_fill_the_memory_do_not_keep_it_full_for_ever)
+{
+    struct world *w = running(1, 1);
+    struct router *r = w->hosts[1].router;
+    count_by_many(w);
     router_set_limits(r, &(struct router_limits){.memory = router_memory(r) / 4 * 3});
     struct request q = count(w, 1, 1);
     ck_assert_int_eq(counted(w, 1, &q)[0], '!');
     pass_ms(w, ANSWER_KEPT_MS + 1000);
     q = count(w, 1, 1);
     ck_assert_str_eq(counted(w, 1, &q), "501");
+    world_free(w);
+}
+END_TEST
+
+/* The node is over its limit by three and a half times the answers of one shard, or four and a half. */
+START_TEST(due_answers_raise_the_limit_as_if_all_four_shards_had_as_many)
+{
+    const bool is_beyond = _i == 1;
+    struct world *w = running_large(1, 4);
+    struct router *r = w->hosts[1].router;
+    struct replica *replica =
+        world_replica(w, 1, ring_find(node_ring(w->hosts[1].node), slice_str("visits")));
+    put_noise(w, 1, 8, VALUE_BYTES_MAX);
+    count_by_many(w);
+    pass_ms(w, ANSWER_KEPT_MS + 1000);
+    uint64_t due = state_answers_memory_if_due(replica_state(replica), replica_log_now(replica, w->now_ms));
+    router_set_limits(r, &(struct router_limits){.memory = router_memory(r) - due * (is_beyond ? 9 : 7) / 2});
+    struct request q = count(w, 1, 1);
+    ck_assert_int_eq(counted(w, 1, &q)[0], is_beyond ? '!' : '5');
     world_free(w);
 }
 END_TEST
@@ -569,6 +594,7 @@ Suite *once_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_test(t, a_second_copy_hears_the_answer_to_the_first_at_whatever_node);
     tcase_add_test(t, answers_that_fill_the_memory_do_not_keep_it_full_for_ever);
+    tcase_add_loop_test(t, due_answers_raise_the_limit_as_if_all_four_shards_had_as_many, 0, 2);
     tcase_add_test(t, an_identity_counts_only_as_a_whole);
     tcase_add_test(t, until_is_by_the_clock_of_the_node_asked_and_no_further_than_a_writes_life);
     tcase_add_test(t, a_shard_that_was_idle_for_long_takes_writes_with_identities_at_once);

@@ -1,4 +1,5 @@
 /* test_request_log.c - lines about single requests. */
+#include "base/limits.h"
 #include "base/log.h"
 #include "lib/caught.h"
 #include "unit/front/ask.h"
@@ -159,6 +160,28 @@ START_TEST(a_slow_disk_shows_as_time_to_commit_at_the_leader_and_as_that_node_el
 }
 END_TEST
 
+START_TEST(a_copy_that_waits_for_the_entry_of_the_first_waits_for_its_commit)
+{
+    static const uint8_t value[SHORT_BYTES + 1];
+    struct world *w = running_large(1, 1);
+    struct asked first;
+    struct request q = {.op = OP_PUT,
+                        .key = slice_str("key"),
+                        .value = slice_of(value, sizeof value),
+                        .id = {.client = {1}, .sequence = 1, .lowest_unanswered = 1},
+                        .until = node_clock(w->hosts[1].node) + WRITE_LIFE_MS};
+    router_set_log(w->hosts[1].router, false, 40);
+    w->hosts[1].write_ms = 100;
+    catch_lines();
+    ask_begin(w, 1, q, &first);
+    pass_ms(w, 20);
+    ck_assert_int_eq(say(w, 1, &q), DKV_OK);
+    ck_assert_int_eq(figure(0, " queue_ms="), 0);
+    ck_assert_int_ge(figure(0, " commit_ms="), 40);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(waiting_for_a_leader_is_told_from_what_followed)
 {
     struct world *w = logging(3, 1, false, 40);
@@ -232,6 +255,7 @@ Suite *request_log_suite(void)
     tcase_add_test(t, a_key_of_any_length_leaves_the_line_whole);
     tcase_add_test(t, without_being_asked_for_nothing_is_said);
     tcase_add_test(t, a_slow_disk_shows_as_time_to_commit_at_the_leader_and_as_that_node_elsewhere);
+    tcase_add_test(t, a_copy_that_waits_for_the_entry_of_the_first_waits_for_its_commit);
     tcase_add_test(t, waiting_for_a_leader_is_told_from_what_followed);
     tcase_add_test(t, of_many_shards_the_slowest_is_named);
     tcase_add_test(t, warnings_are_few_a_second_and_say_how_many_were_left_out);
