@@ -375,6 +375,7 @@ dkv_err load_open(const struct load_config *config, struct load **out)
                               .rng = {.state = config->seed},
                               .prefix = config->prefix,
                               .keys = config->keys,
+                              .value_bytes = config->value_bytes,
                               .accounts = LOAD_ACCOUNTS,
                               .lease_ms = LOAD_LEASE_MS,
                               .ttl_ms = LOAD_TTL_MS,

@@ -30,11 +30,12 @@ struct load_config {
     void *loop;                      /* a uv_loop_t, borrowed */
     const struct address *endpoints; /* borrowed */
     size_t endpoint_count;
-    uint64_t clients;   /* 1 to LOAD_CLIENTS_MAX; of eight each thing is done by one at least */
-    uint64_t keys;      /* from 1; that operations on single keys choose from */
-    uint64_t seed;      /* of what is chosen */
-    const char *prefix; /* of all keys, borrowed; none of them may exist */
-    FILE *out;          /* the history, borrowed */
+    uint64_t clients;     /* 1 to LOAD_CLIENTS_MAX; of eight each thing is done by one at least */
+    uint64_t keys;        /* from 1; that operations on single keys choose from */
+    uint64_t value_bytes; /* as in struct trace */
+    uint64_t seed;        /* of what is chosen */
+    const char *prefix;   /* of all keys, borrowed; none of them may exist */
+    FILE *out;            /* the history, borrowed */
 };
 
 /* What became of the operations of one name. */

@@ -1,6 +1,7 @@
 /* trace.c - answers, told as lines of a history. */
 #include "chaos/trace.h"
 
+#include "base/hash.h"
 #include "chaos/trace_internal.h"
 #include "check/model.h"
 #include "proto/json.h"
@@ -22,6 +23,21 @@ static void trace_write(struct trace *tr, struct json *line)
     tr->failed = tr->failed || !good;
     tr->lines++;
     buf_fini(&text);
+}
+
+/* A filling is told as the hash of the whole: with one bit changed it is a value that nobody wrote. */
+static struct json *trace_new_value(struct slice value)
+{
+    const uint8_t *mark = value.len == 0 ? NULL : memchr(value.data, TRACE_FILLING, value.len);
+    if (mark == NULL) {
+        return json_new_bytes(value);
+    }
+    struct buf told = {0};
+    buf_put(&told, slice_of(value.data, (size_t)(mark - value.data) + 1));
+    buf_printf(&told, "%016" PRIx64, hash64(value));
+    struct json *text = json_new_bytes(buf_slice(&told));
+    buf_fini(&told);
+    return text;
 }
 
 static struct json *trace_line(const struct tracer *t, const char *op, struct slice key)
@@ -142,12 +158,7 @@ static void trace_end_get(struct tracer *t, uint64_t now)
         buf_put(&t->expected, ok ? t->call.reply.value : slice_of(NULL, 0));
     }
     trace_end_single(t, t->kind == TRACE_TOUCH ? "touch" : "get",
-                     ok ? json_new_bytes(t->call.reply.value) : json_new_null(), now);
-}
-
-static struct json *trace_bytes_or_null(const struct buf *b)
-{
-    return b->len == 0 ? json_new_null() : json_new_bytes(buf_slice(b));
+                     ok ? trace_new_value(t->call.reply.value) : json_new_null(), now);
 }
 
 static void trace_end_cas(struct tracer *t, uint64_t now)
@@ -156,8 +167,8 @@ static void trace_end_cas(struct tracer *t, uint64_t now)
     struct txn_results results;
     struct txn_result first = {0};
     struct json *pair = json_new_array();
-    json_add(pair, trace_bytes_or_null(&t->expected));
-    json_add(pair, json_new_bytes(buf_slice(&t->value)));
+    json_add(pair, t->expected.len == 0 ? json_new_null() : trace_new_value(buf_slice(&t->expected)));
+    json_add(pair, trace_new_value(buf_slice(&t->value)));
     if (rep->err == DKV_OK && txn_results_init(&results, rep->value) == DKV_OK) {
         rep->err = results.then_taken ? DKV_OK : DKV_CONDITION;
         if (results.then_taken && txn_next_result(&results, &first) == DKV_OK) {
@@ -180,12 +191,17 @@ static void trace_end_incr(struct tracer *t, uint64_t now)
 
 /* ---- pages -------------------------------------------------------------------------------------------- */
 
+static struct json *trace_bytes_or_null(const struct buf *b)
+{
+    return b->len == 0 ? json_new_null() : json_new_bytes(buf_slice(b));
+}
+
 static void trace_add_item(const struct tracer *t, struct json *items, struct slice key, struct slice value,
                            uint64_t id)
 {
     struct json *item = json_new_array();
     json_add(item, json_new_bytes(key));
-    json_add(item, id == 0 ? json_new_null() : json_new_bytes(value));
+    json_add(item, id == 0 ? json_new_null() : trace_new_value(value));
     json_add(item, json_new_number(id));
     json_add(item, json_new_number(ring_find(t->trace->ring, key)));
     json_add(items, item);
@@ -384,7 +400,7 @@ static void trace_end_fenced(struct tracer *t, uint64_t now)
     struct json *line = trace_line(t, "put", buf_slice(&t->key));
     json_add(fence, json_new_bytes(buf_slice(&t->other)));
     json_add(fence, json_new_number(t->call.request.number));
-    json_set(line, "value", json_new_bytes(buf_slice(&t->value)));
+    json_set(line, "value", trace_new_value(buf_slice(&t->value)));
     json_set(line, "fence", fence);
     const char *outcome = trace_outcome(t);
     trace_set_times(line, t, now, strcmp(outcome, "condition") == 0 ? "fail" : outcome);
@@ -404,7 +420,7 @@ static void trace_event(void *ctx, const struct watched *e)
 {
     const struct trace_events *events = ctx;
     struct json *line = trace_line(events->tracer, "event", e->key);
-    json_set(line, "value", e->kind == WATCHED_PUT ? json_new_bytes(e->value) : json_new_null());
+    json_set(line, "value", e->kind == WATCHED_PUT ? trace_new_value(e->value) : json_new_null());
     json_set(line, "shard", json_new_number(e->shard));
     json_set(line, "id", json_new_number(e->id));
     json_set(line, "version", json_new_number(e->version));
@@ -501,7 +517,7 @@ void trace_end(struct tracer *t, uint64_t now)
     case TRACE_PUT:
     case TRACE_TTL_PUT:
     case TRACE_PULSE:
-        trace_end_single(t, "put", json_new_bytes(buf_slice(&t->value)), now);
+        trace_end_single(t, "put", trace_new_value(buf_slice(&t->value)), now);
         break;
     case TRACE_BACK:
     case TRACE_GET:

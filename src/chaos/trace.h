@@ -10,7 +10,8 @@
 
 #include <stdio.h>
 
-#define TRACE_CLIENTS_MAX 1000u /* of a run */
+#define TRACE_CLIENTS_MAX     1000u                 /* of a run */
+#define TRACE_VALUE_BYTES_MAX (VALUE_BYTES_MAX / 4) /* two of them go into one transaction or answer */
 
 struct ring;
 
@@ -18,12 +19,13 @@ struct ring;
 struct trace {
     FILE *out; /* lines go here */
     struct rng rng;
-    const char *prefix;  /* of all keys; no other run has the same */
-    uint64_t keys;       /* that operations on single keys choose from */
-    uint64_t accounts;   /* of the bank, whose sum stays */
-    uint64_t lease_ms;   /* of locks */
-    uint64_t ttl_ms;     /* the longest time to live; from 128 */
-    uint64_t timeout_ms; /* of a call; a watch waits for a fifth of it */
+    const char *prefix;   /* of all keys; no other run has the same */
+    uint64_t keys;        /* that operations on single keys choose from */
+    uint64_t accounts;    /* of the bank, whose sum stays */
+    uint64_t lease_ms;    /* of locks */
+    uint64_t ttl_ms;      /* the longest time to live; from 128 */
+    uint64_t timeout_ms;  /* of a call; a watch waits for a fifth of it */
+    uint64_t value_bytes; /* to about so many some values of PART_KEYS are filled up; 0: none is */
     const struct ring *ring;
     uint64_t lines;    /* out */
     uint64_t answered; /* out: operations with an answer */

@@ -26,11 +26,25 @@ static void trace_lock_name(const struct trace *tr, struct buf *name)
     buf_printf(name, "{%s}/lock", tr->prefix);
 }
 
+/* With bytes that no journal packs, up to value_bytes or any of its halves down to a 128th. */
+static void trace_fill(struct trace *tr, struct buf *value)
+{
+    uint64_t bytes = tr->value_bytes >> rng_below(&tr->rng, 8);
+    bytes = rng_spread(&tr->rng, bytes);
+    buf_put_u8(value, TRACE_FILLING);
+    while (buf_ok(value) && value->len + sizeof(uint64_t) <= bytes) {
+        buf_put_u64(value, rng_next(&tr->rng));
+    }
+}
+
 /* A value nobody else writes, so that every read tells which write it saw. */
 static void trace_value(struct tracer *t)
 {
     buf_reset(&t->value);
     buf_printf(&t->value, "c%" PRIu32 "-%" PRIu64, t->number, t->called);
+    if (t->part == PART_KEYS && t->trace->value_bytes > 0 && rng_below(&t->trace->rng, 2) == 0) {
+        trace_fill(t->trace, &t->value);
+    }
 }
 
 static void trace_put_compare(struct buf *out, struct slice key, uint64_t id)

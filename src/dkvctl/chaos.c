@@ -441,6 +441,7 @@ static dkv_err chaos_open_load(struct chaos *c, struct course *o, FILE *history,
                                        .endpoint_count = c->endpoint_count,
                                        .clients = c->clients,
                                        .keys = c->keys,
+                                       .value_bytes = c->value_bytes,
                                        .seed = c->seed,
                                        .prefix = prefix,
                                        .out = history};

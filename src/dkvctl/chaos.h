@@ -74,6 +74,7 @@ struct chaos {
     const char *faults;
     uint64_t clients;
     uint64_t keys;
+    uint64_t value_bytes;
     uint64_t nodes_wanted;
     uint64_t shards_wanted;
     const char *cluster_dir; /* --dir; NULL: none */

@@ -6,6 +6,7 @@
  *
  * Another run of the same seed is OUT/SEED.2, and so on. */
 #include "base/mem.h"
+#include "chaos/trace.h"
 #include "dkvctl/chaos.h"
 #include "dkvctl/output.h"
 #include "dkvctl/words.h"
@@ -78,6 +79,7 @@ static bool chaos_note_flags(const struct chaos *c, uint32_t kinds)
     }
     fprintf(f, "--seconds=%" PRIu64 " --seed=%" PRIu64 " --clients=%" PRIu64 " --keys=%" PRIu64, c->seconds,
             c->seed, c->clients, c->keys);
+    fprintf(f, " --value-size=%" PRIu64, c->value_bytes);
     const char *before = " --faults=";
     for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++) {
         if ((kinds & (1u << kind)) != 0) {
@@ -181,6 +183,9 @@ static int chaos_check(const struct chaos *c, uint32_t *kinds)
     if (c->clients < 1 || c->clients > LOAD_CLIENTS_MAX || c->keys < 1 || c->keys > CHAOS_KEYS_MAX) {
         return ctl_usage_error(ctl, "--clients is 1 to %u, --keys 1 to %u", LOAD_CLIENTS_MAX, CHAOS_KEYS_MAX);
     }
+    if (c->value_bytes > TRACE_VALUE_BYTES_MAX) {
+        return ctl_usage_error(ctl, "--value-size is %uK at most", TRACE_VALUE_BYTES_MAX >> 10);
+    }
     if (c->nodes_wanted < 3 || c->nodes_wanted > CHAOS_NODES_MAX) {
         return ctl_usage_error(ctl, "--nodes is 3 to %u", CHAOS_NODES_MAX);
     }
@@ -251,6 +256,11 @@ static int chaos_parse(struct chaos *c, struct arg_input *in)
          .preset = "12",
          .help = "that operations on single keys choose from",
          .number = &c->keys},
+        {.name = "value-size",
+         .kind = ARG_SIZE,
+         .value = "BYTES",
+         .help = "half of their values are long, up to this",
+         .number = &c->value_bytes},
         {.name = "nodes",
          .kind = ARG_U64,
          .value = "N",

@@ -10,7 +10,7 @@ chaos() { "$BIN/dkvctl" chaos "$@" --out "$DIR/out"; }
 faults() { sed -nE 's/^ *([0-9]+)\.[0-9] s  ([a-z-]+ n[n0-9,]*) .*/\2/p' <<<"$1"; } # OUTPUT: name and nodes of each
 
 # The variable is for dkvctl cluster: were it heeded, this would be refused like --dir with a partition below.
-DKVCTL_DIR=$DIR expect 0 chaos run --seconds 12 --seed 7 --faults kill,kill-all,pause,partition,one-way
+DKVCTL_DIR=$DIR expect 0 chaos run --seconds 12 --seed 7 --value-size 64K --faults kill,kill-all,pause,partition,one-way
 [[ $OUT == *'good: nothing acknowledged was lost'* ]] || fail "no verdict: $OUT"
 first=$(faults "$OUT")
 [[ $(wc -l <<<"$first") -ge 2 ]] || fail "no faults: $OUT"
@@ -22,6 +22,7 @@ say "$(tail -n 1 <<<"$OUT")"
 say "once more"
 expect 0 chaos replay 7
 [[ $(faults "$OUT") == "$first" ]] || fail "other faults than $first: $OUT"
+grep -qE '"op":"get".*"value":"c[0-9-]+[+]' "$DIR/out/7.2/history.jsonl" || fail "no long value was read"
 expect 3 chaos replay 8
 
 say "ended by hand; a terminal that is closed meanwhile changes nothing"
@@ -116,6 +117,7 @@ expect 2 chaos run --faults kill,flood
 [[ $ERR == *'the faults are kill, '* ]] || fail "$ERR"
 expect 2 chaos run --seconds 1
 expect 2 chaos run --nodes 2
+expect 2 chaos run --value-size 257K
 expect 2 chaos run --keys 9223372036854775808
 expect 2 chaos run --dir "$DIR" --faults partition
 expect 2 chaos run --dir "$DIR" --faults none

@@ -1,7 +1,9 @@
-/* test_trace.c - what is asked of a watcher at the end of a run. */
+/* test_trace.c - what is asked of a watcher at the end of a run, and how long values are told. */
 #include "suites.h"
 
 #include "chaos/trace.h"
+
+#include <stdlib.h>
 
 /* A watcher that has heard all of shard 1 below that index. */
 static struct tracer watcher_at(struct trace *tr, uint64_t index)
@@ -72,6 +74,46 @@ START_TEST(a_watcher_that_lost_events_tells_how_far_it_had_come_and_goes_on_as_a
 }
 END_TEST
 
+/* The line of a get that finds this value; the caller frees it. */
+static char *line_of_get(struct slice value)
+{
+    char *text = NULL;
+    size_t len = 0;
+    struct trace tr = {.out = open_memstream(&text, &len)};
+    struct tracer reader = {.trace = &tr, .kind = TRACE_STALE, .call.reply.value = value};
+    ck_assert_ptr_nonnull(tr.out);
+    trace_end(&reader, 1);
+    ck_assert_int_eq(fclose(tr.out), 0);
+    return text;
+}
+
+START_TEST(a_long_value_is_told_in_short_and_as_another_if_any_of_it_is_wrong)
+{
+    struct trace tr = {.prefix = "t", .keys = 1, .value_bytes = TRACE_VALUE_BYTES_MAX};
+    struct tracer writer = {.trace = &tr, .part = PART_KEYS};
+    struct buf *value = &writer.value;
+    for (unsigned i = 0; i < 100 && value->len <= TRACE_VALUE_BYTES_MAX / 2; i++) {
+        trace_begin(&writer, TRACE_PUT, 7);
+    }
+    ck_assert_uint_gt(value->len, TRACE_VALUE_BYTES_MAX / 2);
+    ck_assert_uint_le(value->len, TRACE_VALUE_BYTES_MAX);
+    char *whole = line_of_get(buf_slice(value));
+    ck_assert_ptr_nonnull(strstr(whole, "\"value\":\"c0-7+"));
+    ck_assert_uint_lt(strlen(whole), 200);
+
+    if (_i == 0) {
+        value->len--;
+    } else {
+        value->data[value->len / (size_t)_i - 1] ^= 1; /* at its end, in its middle */
+    }
+    char *harmed = line_of_get(buf_slice(value));
+    ck_assert_str_ne(harmed, whole);
+    free(harmed);
+    free(whole);
+    tracer_fini(&writer);
+}
+END_TEST
+
 Suite *trace_suite(void)
 {
     Suite *s = suite_create("trace");
@@ -79,6 +121,7 @@ Suite *trace_suite(void)
     tcase_add_test(c, a_watcher_is_behind_until_it_has_passed_what_was_acknowledged);
     tcase_add_test(c, a_watcher_without_a_cursor_is_behind);
     tcase_add_test(c, a_watcher_that_lost_events_tells_how_far_it_had_come_and_goes_on_as_another);
+    tcase_add_loop_test(c, a_long_value_is_told_in_short_and_as_another_if_any_of_it_is_wrong, 0, 3);
     suite_add_tcase(s, c);
     return s;
 }
