@@ -20,9 +20,10 @@
 #define STEPS_MAX      100000u /* at one moment */
 #define FAR_MS         45u     /* to a far node, one way: answers take longer than a heartbeat */
 #define STEP_MS        2u      /* clients and faults act this often */
+#define LONG_BYTES     (4 * SHORT_BYTES) /* at most, of the values of one cluster in eight */
 
 /* At least, of a snapshot being fetched: with the events of some seconds it has a megabyte, and has to arrive
- * before the log behind it is gone. */
+ * before the log behind it is gone. With long values it is several times as large, and pieces are, too. */
 #define PIECE_BYTES (8u << 10)
 
 /* What a node's two directories may hold when nothing goes on: files of one group, and segments beyond those
@@ -244,9 +245,13 @@ static void run_make(struct sim *s)
     uint32_t shards = 1 + (uint32_t)rng_below(&s->rng, (seed >> 34) % 4 == 0 ? SHARDS_MANY : SHARDS_FEW);
     s->world = world_new(seed, nodes, replicas, shards);
     s->world->guards_off = s->options.guards_off;
+    bool has_long_values = (seed >> 40) % 8 == 0;
+    if (has_long_values) {
+        s->world->segment_bytes = UINT64_C(4) * LONG_BYTES; /* a cas has two */
+    }
     s->world->snapshot_bytes = s->world->segment_bytes * (3 + rng_below(&s->rng, 5));
     s->world->trailing_entries = 1 + (uint32_t)rng_below(&s->rng, 40);
-    s->world->piece_bytes = PIECE_BYTES << rng_below(&s->rng, 4);
+    s->world->piece_bytes = PIECE_BYTES << (rng_below(&s->rng, 4) + (has_long_values ? 3 : 0));
     s->world->drift_check_ms = DRIFT_CHECK_MS * ((shards + SHARDS_FEW - 1) / SHARDS_FEW);
     s->world->floor.bytes = (seed >> 32) % 2 * DISK_FLOOR;
     s->world->heartbeat_ms = (seed >> 33) % 2 == 0 ? WORLD_HEARTBEAT_MS : WORLD_HEARTBEAT_MS / 2;
@@ -256,7 +261,7 @@ static void run_make(struct sim *s)
     s->faults = faults_new(s);
     s->oracle = oracle_new(s);
     s->crowd = crowd_new(s);
-    s->tracers = tracers_new(s);
+    s->tracers = tracers_new(s, has_long_values ? LONG_BYTES : 0);
     s->world->ctx = s;
     s->world->on_down = run_down;
     if (rng_below(&s->rng, 3) == 0) {

@@ -50,7 +50,7 @@ struct tracers {
     bool stopped;
 };
 
-struct tracers *tracers_new(struct sim *s)
+struct tracers *tracers_new(struct sim *s, uint64_t value_bytes)
 {
     struct tracers *t = mem_zalloc(1, sizeof *t);
     ensure(t != NULL);
@@ -59,6 +59,7 @@ struct tracers *tracers_new(struct sim *s)
     t->trace = (struct trace){.out = open_memstream(&t->lines, &t->lines_bytes),
                               .rng = {.state = rng_next(&s->rng)},
                               .prefix = "t",
+                              .value_bytes = value_bytes,
                               .keys = KEYS,
                               .accounts = ACCOUNTS,
                               .lease_ms = LEASE_MS,

@@ -10,7 +10,8 @@
 
 #include "sim/sim.h"
 
-struct tracers *tracers_new(struct sim *s);
+/* value_bytes: as in struct trace. */
+struct tracers *tracers_new(struct sim *s, uint64_t value_bytes);
 void tracers_free(struct tracers *t); /* before the world; NULL is fine */
 
 /* As crowd_turn(). */
