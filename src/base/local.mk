@@ -26,6 +26,7 @@ libbase_a_SOURCES = \
 	src/base/lz.c src/base/lz.h \
 	src/base/mem.c src/base/mem.h \
 	src/base/reader.c src/base/reader.h \
+	src/base/rest.h \
 	src/base/rng.h \
 	src/base/slice.h \
 	src/base/spares.c src/base/spares.h \

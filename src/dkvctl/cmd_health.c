@@ -3,6 +3,7 @@
  * Whether a node is there is asked twice: the node asked knows by its links who is down, and gathering the
  * shards' state shows who has links and does not answer, as a frozen process does. */
 #include "base/reader.h"
+#include "base/rest.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
 #include "dkvctl/session.h"
@@ -176,11 +177,17 @@ static void health_check_timings(struct health *h, const struct status_view *s)
     struct status_node node;
     struct status_node slow = {.heartbeat_ms = 0};
     struct status_node hasty = {.election_ms = UINT64_MAX};
+    uint64_t needed_ms = 0;
     for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
-        slow = node.heartbeat_ms > slow.heartbeat_ms ? node : slow;
+        bool rests_long = rest_is_long(s->count, node.election_ms, node.heartbeat_ms);
+        uint64_t ms = (ELECTION_HEARTBEATS + rests_long) * node.heartbeat_ms;
+        if (ms > needed_ms) {
+            needed_ms = ms;
+            slow = node;
+        }
         hasty = node.election_ms < hasty.election_ms ? node : hasty;
     }
-    if (hasty.election_ms > ELECTION_HEARTBEATS * slow.heartbeat_ms) {
+    if (hasty.election_ms > needed_ms) {
         return;
     }
     struct buf what = {0};

@@ -17,12 +17,12 @@ static bool core_rests(const struct core *c)
     return rests;
 }
 
-/* From now to a leader's next heartbeat. At rest that is up to twice as long, and ends at a multiple of the
- * heartbeat: the groups of a node then all speak in the same turn, with one write to each peer. */
+/* From now to a leader's next heartbeat. At rest that is up to twice or three times as long, and ends at a
+ * multiple of the heartbeat: the groups of a node then speak in the same turns, with one write to each peer. */
 static uint64_t core_pause(const struct core *c)
 {
     uint64_t heartbeat = c->config.heartbeat_ms;
-    return core_rests(c) ? 2 * heartbeat - c->now % heartbeat : heartbeat;
+    return core_rests(c) ? (2u + c->config.rests_long) * heartbeat - c->now % heartbeat : heartbeat;
 }
 
 /* Checklist 18: the library's deadline can stay in the past for ever (B10), and a leader whose timer fires

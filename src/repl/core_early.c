@@ -111,7 +111,8 @@ void core_early_start(struct core *c)
         raft_role(&c->raft) != RAFT_VOTER) {
         return;
     }
-    uint64_t wait = EARLY_FRESH * c->config.heartbeat_ms + early_rank(c) * EARLY_RANK_MS;
+    uint64_t wait =
+        (EARLY_FRESH + c->config.rests_long) * c->config.heartbeat_ms + early_rank(c) * EARLY_RANK_MS;
     early_begin(c, 0, c->now + wait + rng_below(&c->rng, EARLY_JITTER_MS + 1));
     c->early.fresh = true;
 }

@@ -115,7 +115,8 @@ bool group_is_in_step(const struct group *g, uint64_t id)
 {
     uint64_t match;
     const struct peer *peer = flow_find(g, id);
-    return peer != NULL && peer->heard && g->now - peer->heard_ms <= SILENT_HEARTBEATS * g->heartbeat_ms &&
+    uint64_t silent_ms = (SILENT_HEARTBEATS + g->rests_long) * g->heartbeat_ms;
+    return peer != NULL && peer->heard && g->now - peer->heard_ms <= silent_ms &&
            core_match(g->core, id, &match) && match > 0;
 }
 

@@ -49,6 +49,7 @@ struct group {
     uint32_t id;
     uint64_t self;
     uint64_t heartbeat_ms;
+    bool rests_long;
     bool hold; /* G8 */
     struct core *core;
     uint64_t now;

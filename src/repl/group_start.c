@@ -147,6 +147,7 @@ static dkv_err group_start(struct group *g, const struct group_config *config,
         .self = config->self,
         .election_ms = config->election_ms,
         .heartbeat_ms = config->heartbeat_ms,
+        .rests_long = config->rests_long,
         .seed = config->seed,
         .guards_off = config->guards_off,
         .host = group_host(g),
@@ -173,6 +174,7 @@ struct group *group_new(const struct group_config *config, const struct group_sa
     g->id = config->id;
     g->self = config->self;
     g->heartbeat_ms = config->heartbeat_ms;
+    g->rests_long = config->rests_long;
     g->hold = (config->guards_off & BIT(GUARD_HOLD)) == 0;
     g->now = now_ms;
     g->notice_ms = UINT64_MAX;

@@ -37,3 +37,15 @@ tells_of_n1() { [[ $(ctl_at "$1" health --cluster) == "not healthy: $2node n1 ho
 wait_until 30 "n2 to tell of it" tells_of_n1 n2 'node n1 says: '
 wait_until 30 "n1 to tell of it once" tells_of_n1 n1 ''
 [[ $(ctl_at n1 health --cluster) != *says* ]] || fail "n1 told it twice"
+
+say "leaders of many shards rest for one heartbeat more, and others have to allow for that"
+cluster_kill_all
+rm -r "$DIR"/n[1-3]
+SHARDS=257
+node_start n1 --election-timeout 5s
+node_start n2 --heartbeat 300ms --election-timeout 5s
+node_start n3 --election-timeout 1200ms
+wait_until 30 "n1 to tell of it" says n1 "${misfit/900ms/1200ms}"
+node_stop n3
+node_start n3 --election-timeout 1201ms
+wait_until 30 "settings that fit to be healthy" says n1 healthy

@@ -255,6 +255,10 @@ static void run_make(struct sim *s)
     s->world->drift_check_ms = DRIFT_CHECK_MS * ((shards + SHARDS_FEW - 1) / SHARDS_FEW);
     s->world->floor.bytes = (seed >> 32) % 2 * DISK_FLOOR;
     s->world->heartbeat_ms = (seed >> 33) % 2 == 0 ? WORLD_HEARTBEAT_MS : WORLD_HEARTBEAT_MS / 2;
+    if ((seed >> 43) % 4 == 0) { /* as with hundreds of shards */
+        s->world->heartbeat_ms = WORLD_ELECTION_MS / 10;
+        s->world->rests_long = true;
+    }
     s->world->appends_bytes = 1u << (10 + rng_below(&s->rng, 6));
     s->world->backlog_bytes = 1u << (8 + rng_below(&s->rng, 10));
     s->world->apply_ms = (seed >> 36) % 3 == 0 ? APPLY_TURN_MS : 0;

@@ -43,6 +43,7 @@ test_front_SOURCES = \
 	test/unit/front/test_resp_large.c \
 	test/unit/front/test_resp_multi.c \
 	test/unit/front/test_resp_order.c \
+	test/unit/front/test_rest.c \
 	test/unit/front/test_rounds.c \
 	test/unit/front/test_router.c \
 	test/unit/front/test_scan.c \

@@ -12,6 +12,7 @@ int main(void)
     srunner_add_suite(runner, backup_suite());
     srunner_add_suite(runner, bounds_suite());
     srunner_add_suite(runner, rounds_suite());
+    srunner_add_suite(runner, rest_suite());
     srunner_add_suite(runner, once_suite());
     srunner_add_suite(runner, request_log_suite());
     srunner_add_suite(runner, ops_suite());

@@ -31,6 +31,7 @@ Suite *resp_large_suite(void);
 Suite *resp_multi_suite(void);
 Suite *resp_order_suite(void);
 Suite *scan_suite(void);
+Suite *rest_suite(void);
 Suite *rounds_suite(void);
 Suite *router_suite(void);
 Suite *deadlines_suite(void);
