@@ -26,7 +26,8 @@
  * A voter that begins and hears of no leader for EARLY_FRESH heartbeats stands then, by rank: when all began
  * together, as after a power cut, nobody has to wait for a timeout. And a leader that stepped down because it
  * did not hear from a majority stands soon: if it can be heard again, its followers may have taken its last
- * heartbeats for fresh ones. They believe it that it leads no more.
+ * heartbeats for fresh ones. They believe it that it leads no more. So does one that was deposed by somebody
+ * it does not vote for: a rival who stood a moment too late lacks its first entry, and cannot win.
  *
  * What can go wrong: entries that are not stored (the library would stay follower and wait for a whole
  * timeout): the time passes, and storing them is what starts it. Somebody else's election is under way: it is
@@ -42,7 +43,7 @@
 
 #define EARLY_RANK_MS   15u /* between one voter's time and the next one's: most elections take less */
 #define EARLY_JITTER_MS 5u
-#define EARLY_FRESH     3u
+#define EARLY_FRESH     3u /* one more where leaders rest long */
 #define EARLY_PATIENCE  3u
 
 /* Before the second attempt, up to twice that; doubled with each one. For pre-votes in vain no further than
@@ -87,11 +88,18 @@ static bool early_awaits_votes(const struct core *c)
     return c->raft.state == RAFT_CANDIDATE && !c->raft.candidate_state.in_pre_vote;
 }
 
+/* It led this term, or the one before and has voted for nobody since. */
+static bool early_led_last(const struct core *c)
+{
+    uint64_t term = c->raft.current_term;
+    return c->lead_term == term || (c->lead_term != 0 && c->lead_term + 1 == term && c->raft.voted_for == 0);
+}
+
 /* It began and has heard of no leader yet, or led until now. */
 static bool early_is_alone(const struct core *c)
 {
     return c->raft.state == RAFT_FOLLOWER && c->raft.follower_state.current_leader.id == 0 &&
-           (c->early.fresh || c->lead_term == c->raft.current_term);
+           (c->early.fresh || early_led_last(c));
 }
 
 /* Stand at that time, and again until the timer runs out. */
