@@ -108,7 +108,7 @@
 #define LINK_HURRY_MS         5u /* between the first dials after a link was lost */
 
 /* one group */
-#define ELECTION_HEARTBEATS    3u    /* every node's election timeout is longer than so many of any node's */
+#define ELECTION_HEARTBEATS    3u    /* of any node, or one more (rest.h): every election timeout is longer */
 #define GROUP_INFLIGHT_ENTRIES 8192u /* proposed and not yet committed */
 #define GROUP_INFLIGHT_BYTES   (7u << 20)
 #define GROUP_SCRATCH_BYTES    (16u << 10) /* a larger buffer is freed after use: nothing counts it */

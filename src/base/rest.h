@@ -1,9 +1,9 @@
 /* rest.h - whether the leaders of a node rest long.
  *
  * A leader whose members have the whole log shows itself at every second heartbeat (repl/core.c). With many
- * shards that is still nearly all that an idle node does, so there it waits for the third. Whoever counts
- * heartbeats to tell that a node is silent then counts one more; that is the price, and clusters of few
- * shards, which would gain nothing, do not pay it. Figures: doc/notes/tuning.md. */
+ * shards that is still nearly all that an idle node does, so there it waits for the third. The price: what
+ * waits for a leader's next word waits longer, and whoever counts heartbeats to tell silence counts one more.
+ * Clusters of few shards have little to gain, and do not pay it. Figures: doc/notes/tuning.md. */
 #ifndef DKV_BASE_REST_H
 #define DKV_BASE_REST_H
 

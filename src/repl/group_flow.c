@@ -16,7 +16,7 @@
 
 /* A peer not heard of for so many heartbeats, or of which it is not known yet how much of the log it has,
  * gets one entry until it answers: nobody may be there to take more. */
-#define SILENT_HEARTBEATS 4u
+#define SILENT_HEARTBEATS 4u /* one more where leaders rest long */
 
 /* A follower that for so many heartbeats, and so many times, only rejects what it has acknowledged does not
  * have it any more. Single such rejections may have been under way for long (G5). */
