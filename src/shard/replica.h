@@ -70,9 +70,9 @@ struct replica_write {
     struct state_result result; /* out: DKV_OK only */
     uint64_t log_time;          /* out: of the shard at the answer, ms; with DKV_OK and DKV_TOO_LATE */
     uint64_t index;             /* out; private before */
-    uint64_t proposed_ms;       /* out: when it was, by now_ms of replica_turn(); 0: never */
+    uint64_t proposed_ms;       /* out, if it has an index: when, by now_ms of replica_turn(), */
+    bool has_joined;            /* out: unless that is the entry of an earlier copy */
     uint64_t term;              /* private */
-    bool has_joined;            /* out: it never was, but waited for the entry of an earlier copy */
     struct link link;           /* private */
 };
 

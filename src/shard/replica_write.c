@@ -93,7 +93,6 @@ void replica_write(struct replica *r, struct replica_write *op)
     struct replica_write *first = replica_find_copy(r, &op->command);
     op->has_joined = first != NULL;
     op->index = 0;
-    op->proposed_ms = 0;
     if (op->has_joined) {
         op->index = first->index;
         op->term = first->term;
