@@ -505,6 +505,11 @@ uint64_t load_deaf(const struct load *l)
     return l->deaf;
 }
 
+uint64_t load_missed(const struct load *l)
+{
+    return l->trace.gaps;
+}
+
 uint32_t load_shards(const struct load *l)
 {
     return l->map->shard_count - 1;

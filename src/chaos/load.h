@@ -85,6 +85,9 @@ bool load_is_overdue(const struct load *l);
 /* How many watchers had not come to the last acknowledged change half a minute after it. */
 uint64_t load_deaf(const struct load *l);
 
+/* How often a watcher was told that events were gone; no rule asks for those. */
+uint64_t load_missed(const struct load *l);
+
 /* The highest log index that an answer named, by shard from 1 to load_shards(). */
 uint32_t load_shards(const struct load *l);
 uint64_t load_index(const struct load *l, uint32_t shard);

@@ -440,7 +440,7 @@ static void trace_end_watch(struct tracer *t, uint64_t now)
         token_fini(&t->began);
         buf_reset(&t->cursor);
         t->number += TRACE_CLIENTS_MAX;
-        t->lost = true;
+        t->trace->gaps++;
     } else if (rep->err == DKV_OK) {
         struct pack_doc *doc = pack_doc_new();
         good = doc != NULL && watched_each(doc, rep->value, trace_event, &events) == DKV_OK;

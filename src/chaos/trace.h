@@ -30,6 +30,7 @@ struct trace {
     uint64_t lines;    /* out */
     uint64_t answered; /* out: operations with an answer */
     uint64_t unknown;  /* out: of unknown outcome */
+    uint64_t gaps;     /* out: how often a watcher was told that events were gone */
     bool failed;       /* out: a line could not be written, or an answer made no sense */
 };
 
@@ -91,7 +92,6 @@ struct tracer {
     int64_t delta;        /* incr; transfer: the amount */
     uint64_t ids[2];      /* transfer: of the accounts as read */
     int64_t balances[2];  /* as read, then as they are to be */
-    bool lost;            /* watch: it was told at some time that events were gone */
 };
 
 /* The part of a client by its number. Of eight: two for the bank, two that hold a lock by turns, one watcher;

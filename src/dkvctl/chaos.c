@@ -410,6 +410,10 @@ static void course_end_load(struct course *o)
     while (!o->ended) {
         uv_run(&o->loop, UV_RUN_ONCE);
     }
+    if (load_missed(c->load) > 0) {
+        chaos_say(c, "watchers were told %" PRIu64 " times that events were gone; those are not judged",
+                  load_missed(c->load));
+    }
     if (!c->stuck && c->nodes.lost.len == 0) {
         course_compare(o);
     }

@@ -227,8 +227,8 @@ void tracers_turn(struct tracers *t)
     }
 }
 
-/* A ring of events is never full here. But while nodes come to know the level from which on there are any, a
- * shard whose leader does not know it yet changes without them: those who watched already are told so. */
+/* No watcher falls a whole ring of events behind here. But while nodes come to know the level from which on
+ * there are any, a shard whose leader does not know it yet changes without them: who watched is told so. */
 static bool tracers_may_lose(const struct tracers *t)
 {
     return t->sim->world->map->feature_level < MAP_FEATURE_LEVEL;
@@ -306,9 +306,9 @@ void tracers_check(struct tracers *t)
         if (trace_is_behind(watcher, &t->changes)) {
             sim_violation(t->sim, "tracer %u was never told of the last changes", i);
         }
-        if (watcher->lost && !tracers_may_lose(t)) {
-            sim_violation(t->sim, "tracer %u was told that events had gone", i);
-        }
+    }
+    if (t->trace.gaps > 0 && !tracers_may_lose(t)) {
+        sim_violation(t->sim, "a tracer was told that events had gone");
     }
     int err = fclose(t->trace.out);
     t->trace.out = NULL;

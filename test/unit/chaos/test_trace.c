@@ -23,12 +23,11 @@ START_TEST(a_watcher_is_behind_until_it_has_passed_what_was_acknowledged)
         enum op op;
         dkv_err err;
         uint64_t cursor;
-        bool lost;
         bool behind;
     } cases[] = {
-        {PART_KEYS, OP_PUT, DKV_OK, 7, false, true},   {PART_KEYS, OP_PUT, DKV_OK, 8, false, false},
-        {PART_KEYS, OP_PUT, DKV_OK, 7, true, true},    {PART_KEYS, OP_PUT, DKV_UNKNOWN, 7, false, false},
-        {PART_PULSE, OP_PUT, DKV_OK, 7, false, false}, {PART_KEYS, OP_GET, DKV_OK, 7, false, false},
+        {PART_KEYS, OP_PUT, DKV_OK, 7, true},       {PART_KEYS, OP_PUT, DKV_OK, 8, false},
+        {PART_KEYS, OP_PUT, DKV_UNKNOWN, 7, false}, {PART_PULSE, OP_PUT, DKV_OK, 7, false},
+        {PART_KEYS, OP_GET, DKV_OK, 7, false},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct token changes = {0};
@@ -36,7 +35,6 @@ START_TEST(a_watcher_is_behind_until_it_has_passed_what_was_acknowledged)
                                 .call.request.op = cases[i].op,
                                 .call.reply = {.err = cases[i].err, .shard = 1, .id = 7}};
         struct tracer watcher = watcher_at(NULL, cases[i].cursor);
-        watcher.lost = cases[i].lost;
         trace_note_change(&writer, &changes);
         ck_assert_msg(trace_is_behind(&watcher, &changes) == cases[i].behind, "case %zu", i);
         tracer_fini(&watcher);
@@ -59,10 +57,14 @@ START_TEST(a_watcher_that_lost_events_tells_how_far_it_had_come_and_goes_on_as_a
     struct trace tr = {.out = fmemopen(text, sizeof text - 1, "w")};
     struct tracer watcher = watcher_at(&tr, 8);
     struct tracer later = watcher_at(&tr, 21);
+    struct token changes = {0};
+    token_add(&changes, (struct token_place){.shard = 1, .index = 21});
     ck_assert_ptr_nonnull(tr.out);
     watcher.kind = TRACE_WATCH;
     watcher.call.reply = (struct reply){.err = DKV_COMPACTED, .token = buf_slice(&later.cursor)};
     trace_end(&watcher, 1);
+    ck_assert_uint_eq(tr.gaps, 1);
+    ck_assert(trace_is_behind(&watcher, &changes)); /* it is not excused from what comes later */
     trace_watch_end(&watcher);
     ck_assert_int_eq(fclose(tr.out), 0);
     ck_assert_str_eq(
@@ -71,6 +73,7 @@ START_TEST(a_watcher_that_lost_events_tells_how_far_it_had_come_and_goes_on_as_a
         "{\"client\":1000,\"op\":\"watch\",\"prefix\":true,\"seen\":{\"1\":20},\"token\":{\"1\":20}}\n");
     tracer_fini(&watcher);
     tracer_fini(&later);
+    token_fini(&changes);
 }
 END_TEST
 
