@@ -18,7 +18,7 @@ static bool core_rests(const struct core *c)
 }
 
 /* From now to a leader's next heartbeat. At rest that is up to twice or three times as long, and ends at a
- * multiple of the heartbeat: the groups of a node then speak in the same turns, with one write to each peer. */
+ * multiple of the heartbeat: the groups of a node then speak together, with one write to each peer. */
 static uint64_t core_pause(const struct core *c)
 {
     uint64_t heartbeat = c->config.heartbeat_ms;
