@@ -26,8 +26,8 @@
  * A voter that begins and hears of no leader for EARLY_FRESH heartbeats stands then, by rank: when all began
  * together, as after a power cut, nobody has to wait for a timeout. And a leader that stepped down because it
  * did not hear from a majority stands soon: if it can be heard again, its followers may have taken its last
- * heartbeats for fresh ones. They believe it that it leads no more. So does one that was deposed by somebody
- * it does not vote for: a rival who stood a moment too late lacks its first entry, and cannot win.
+ * heartbeats for fresh ones. They believe it that it leads no more. A leader that is deposed by a rival it
+ * has not voted for stands soon, too: one who stood a moment too late lacks its first entry, and may not win.
  *
  * What can go wrong: entries that are not stored (the library would stay follower and wait for a whole
  * timeout): the time passes, and storing them is what starts it. Somebody else's election is under way: it is
@@ -88,7 +88,7 @@ static bool early_awaits_votes(const struct core *c)
     return c->raft.state == RAFT_CANDIDATE && !c->raft.candidate_state.in_pre_vote;
 }
 
-/* It led this term, or the one before and has voted for nobody since. */
+/* It led this term, or the one before and has neither followed nor voted for anybody since. */
 static bool early_led_last(const struct core *c)
 {
     uint64_t term = c->raft.current_term;
@@ -273,6 +273,7 @@ void core_early_settle(struct core *c)
     c->early.fresh = c->early.fresh && !led;
     if (led) {
         c->vacancy = (struct vacancy){0};
+        c->lead_term = c->raft.state == RAFT_LEADER ? c->lead_term : 0;
     }
     early_give_time(c);
     if (led || (c->early.dead == 0 && !early_stands_in_vain(c) && !early_is_alone(c))) {

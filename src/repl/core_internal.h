@@ -61,7 +61,7 @@ struct core {
     uint64_t timed_ms;   /* when the library last had a timeout */
     uint64_t pause_ms;   /* from then to the next heartbeat, as leader */
     uint64_t heard_ms;   /* when a leader of the current term last spoke */
-    uint64_t lead_term;  /* the last term this replica led */
+    uint64_t lead_term;  /* the last term this replica led; 0 once it follows another */
     uint64_t lead_entry; /* its first entry of that term; 0: none yet */
     uint64_t dropped;
     struct early early;

@@ -274,20 +274,44 @@ START_TEST(a_leader_that_stepped_down_stands_soon_and_is_believed)
 }
 END_TEST
 
-START_TEST(a_leader_deposed_by_a_rival_stands_soon_unless_it_has_voted_for_that)
+/* It has won term 2, and 3 stands in the next with a log of that length. */
+static void lead_until_deposed(struct bench *b, uint64_t last)
 {
-    const bool has_older_log = _i == 1;
-    struct bench b;
-    bench_start(&b, 1, 1, "1V2V3V", 0);
-    lead(&b);
-    core_stored(b.core, b.now, 2); /* its first entry, of term 2 */
-    uint64_t last = has_older_log ? 1 : 2;
-    hear(&b, 3, 3, (struct message){.kind = MESSAGE_APPEND_RESULT, .append_result = {1, 1}});
-    hear(&b, 3, 3,
+    bench_start(b, 1, 1, "1V2V3V", 0);
+    lead(b);
+    core_stored(b->core, b->now, 2); /* its first entry */
+    hear(b, 3, 3, (struct message){.kind = MESSAGE_APPEND_RESULT, .append_result = {1, 1}});
+    hear(b, 3, 3,
          (struct message){.kind = MESSAGE_VOTE,
                           .vote = {.candidate = 3, .last_index = last, .last_term = last}});
-    ck_assert_int_eq(last_to(&b, 3)->vote_result.granted, !has_older_log);
-    ck_assert_int_eq(core_deadline(b.core) <= b.now + 2ull * PAUSE_MS, has_older_log);
+}
+
+START_TEST(a_leader_deposed_by_a_late_rival_stands_soon)
+{
+    struct bench b;
+    lead_until_deposed(&b, 1);
+    ck_assert(!last_to(&b, 3)->vote_result.granted);
+    ck_assert_uint_le(core_deadline(b.core), b.now + 2ull * PAUSE_MS);
+    tick_at_deadline(&b);
+    ck_assert_int_eq(last_to(&b, 2)->kind, MESSAGE_VOTE);
+    ck_assert(last_to(&b, 2)->vote.pre_vote);
+    bench_end(&b);
+}
+END_TEST
+
+START_TEST(a_deposed_leader_that_has_voted_for_its_rival_or_followed_it_is_in_no_haste)
+{
+    const bool has_followed = _i == 1;
+    struct bench b;
+    lead_until_deposed(&b, has_followed ? 1 : 2);
+    if (has_followed) { /* which leads no more now, and asks for the next term */
+        hear(&b, 3, 3, append(1, 1, 1, NULL, 0));
+        hear(&b, 3, 4,
+             (struct message){.kind = MESSAGE_VOTE,
+                              .vote = {.candidate = 3, .last_index = 2, .last_term = 3, .pre_vote = true}});
+    }
+    ck_assert(last_to(&b, 3)->vote_result.granted);
+    ck_assert_uint_ge(core_deadline(b.core), b.now + ELECTION_MS);
     bench_end(&b);
 }
 END_TEST
@@ -590,7 +614,8 @@ Suite *core_early_suite(void)
     tcase_add_test(t, with_a_long_timeout_a_voter_that_comes_back_is_still_asked_soon);
     tcase_add_test(t, voters_that_begin_together_wait_for_no_timeout);
     tcase_add_test(t, a_leader_that_stepped_down_stands_soon_and_is_believed);
-    tcase_add_loop_test(t, a_leader_deposed_by_a_rival_stands_soon_unless_it_has_voted_for_that, 0, 2);
+    tcase_add_test(t, a_leader_deposed_by_a_late_rival_stands_soon);
+    tcase_add_loop_test(t, a_deposed_leader_that_has_voted_for_its_rival_or_followed_it_is_in_no_haste, 0, 2);
     tcase_add_test(t, who_begins_and_hears_of_a_leader_follows_it);
     tcase_add_test(t, who_stands_in_vain_when_its_timer_ran_out_stands_again_soon);
     tcase_add_test(t, votes_that_nobody_denies_have_the_whole_timeout);
