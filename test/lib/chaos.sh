@@ -9,7 +9,8 @@
 #   chaos_end             every shard takes writes again, nothing acknowledged is missing, no promise was broken, all
 #                         replicas catch up and are equal; then the nodes end. Exit 9 if not
 #
-# Variables: COUNT, how often; BIN as in cluster.sh.
+# Variables: COUNT, how often; BIN as in cluster.sh. From the environment: CHAOS_CLIENTS (16) and CHAOS_VALUE_SIZE (0),
+# the --clients and --value-size of dkvctl chaos run.
 # shellcheck shell=bash disable=SC2034,SC2154  # variables are for the scripts that source this
 source "$(dirname "${BASH_SOURCE[0]}")/cluster.sh"
 NODE_FLAGS=(--drift-check 1s --snapshot-bytes 4M)
@@ -33,7 +34,7 @@ chaos_begin() {
     local pipe=$DIR/faults
     mkfifo "$pipe"
     "$BIN/dkvctl" -e "$ENDPOINTS" chaos run --faults - --must-compare --clients "${CHAOS_CLIENTS:-16}" \
-        --out "$DIR/chaos" <"$pipe" &
+        --value-size "${CHAOS_VALUE_SIZE:-0}" --out "$DIR/chaos" <"$pipe" &
     CHAOS=$!
     exec {CHAOS_IN}>"$pipe"
     OTHERS+=("$CHAOS")
