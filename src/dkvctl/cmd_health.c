@@ -179,8 +179,8 @@ static void health_check_timings(struct health *h, const struct status_view *s)
     struct status_node hasty = {.election_ms = UINT64_MAX};
     uint64_t needed_ms = 0;
     for (uint32_t i = 0; status_node_at(s->nodes, i, &node); i++) {
-        bool rests_long = rest_is_long(s->count, node.election_ms, node.heartbeat_ms);
-        uint64_t ms = (ELECTION_HEARTBEATS + rests_long) * node.heartbeat_ms;
+        uint32_t rest = rest_heartbeats(s->count, node.election_ms, node.heartbeat_ms);
+        uint64_t ms = (rest < ELECTION_HEARTBEATS ? ELECTION_HEARTBEATS : rest + 1) * node.heartbeat_ms;
         if (ms > needed_ms) {
             needed_ms = ms;
             slow = node;

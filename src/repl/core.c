@@ -8,7 +8,7 @@
 /* A leader whose members all have the whole log, if an election timeout has room for longer pauses. */
 static bool core_rests(const struct core *c)
 {
-    bool rests = 8 * c->config.heartbeat_ms <= c->config.election_ms;
+    bool rests = c->config.rest > 1;
     for (unsigned i = 0; i < c->raft.configuration.n && rests; i++) {
         uint64_t id = c->raft.configuration.servers[i].id;
         uint64_t match = 0;
@@ -22,7 +22,7 @@ static bool core_rests(const struct core *c)
 static uint64_t core_pause(const struct core *c)
 {
     uint64_t heartbeat = c->config.heartbeat_ms;
-    return core_rests(c) ? (2u + c->config.rests_long) * heartbeat - c->now % heartbeat : heartbeat;
+    return core_rests(c) ? c->config.rest * heartbeat - c->now % heartbeat : heartbeat;
 }
 
 /* Checklist 18: the library's deadline can stay in the past for ever (B10), and a leader whose timer fires

@@ -83,7 +83,7 @@ struct core_config {
     uint64_t self;
     uint64_t election_ms;
     uint64_t heartbeat_ms;
-    bool rests_long; /* base/rest.h */
+    uint32_t rest; /* in heartbeats: base/rest.h */
     uint64_t seed;
     uint32_t guards_off;   /* tests: BIT(guard) */
     struct core_host host; /* copied */

@@ -23,7 +23,7 @@
  * would depose the winner. And where ranks are too close for the links, so that two ask at once and would
  * both vote for themselves, the worse one makes no use of what it is granted for half a timeout.
  *
- * A voter that begins and hears of no leader for EARLY_FRESH heartbeats stands then, by rank: when all began
+ * A voter that begins and hears of no leader for a rest and a heartbeat stands then, by rank: when all began
  * together, as after a power cut, nobody has to wait for a timeout. And a leader that stepped down because it
  * did not hear from a majority stands soon: if it can be heard again, its followers may have taken its last
  * heartbeats for fresh ones. They believe it that it leads no more. A leader that is deposed by a rival it
@@ -43,7 +43,6 @@
 
 #define EARLY_RANK_MS   15u /* between one voter's time and the next one's: most elections take less */
 #define EARLY_JITTER_MS 5u
-#define EARLY_FRESH     3u /* one more where leaders rest long */
 #define EARLY_PATIENCE  3u
 
 /* Before the second attempt, up to twice that; doubled with each one. For pre-votes in vain no further than
@@ -119,8 +118,7 @@ void core_early_start(struct core *c)
         raft_role(&c->raft) != RAFT_VOTER) {
         return;
     }
-    uint64_t wait =
-        (EARLY_FRESH + c->config.rests_long) * c->config.heartbeat_ms + early_rank(c) * EARLY_RANK_MS;
+    uint64_t wait = (c->config.rest + 1) * c->config.heartbeat_ms + early_rank(c) * EARLY_RANK_MS;
     early_begin(c, 0, c->now + wait + rng_below(&c->rng, EARLY_JITTER_MS + 1));
     c->early.fresh = true;
 }

@@ -33,7 +33,7 @@ struct group_config {
     size_t voter_count;     /* 0: a replica added later, which learns everything from the leader */
     uint64_t election_ms;   /* randomized from 1 to 2 times this */
     uint64_t heartbeat_ms;
-    bool rests_long;     /* base/rest.h */
+    uint32_t shards;     /* of the cluster: base/rest.h */
     uint64_t seed;       /* of the election timer */
     uint32_t guards_off; /* tests: BIT(n) switches guard Gn off; 0 in production */
 };

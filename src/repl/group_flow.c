@@ -14,9 +14,9 @@
 
 #define ENTRY_OVERHEAD_BYTES 16u /* of an entry in an append, rounded up */
 
-/* A peer not heard of for so many heartbeats, or of which it is not known yet how much of the log it has,
- * gets one entry until it answers: nobody may be there to take more. */
-#define SILENT_HEARTBEATS 4u /* one more where leaders rest long */
+/* A peer not heard of for so many heartbeats beyond a rest, or of which it is not known yet how much of the
+ * log it has, gets one entry until it answers: nobody may be there to take more. */
+#define SILENT_HEARTBEATS 2u
 
 /* A follower that for so many heartbeats, and so many times, only rejects what it has acknowledged does not
  * have it any more. Single such rejections may have been under way for long (G5). */
@@ -115,7 +115,7 @@ bool group_is_in_step(const struct group *g, uint64_t id)
 {
     uint64_t match;
     const struct peer *peer = flow_find(g, id);
-    uint64_t silent_ms = (SILENT_HEARTBEATS + g->rests_long) * g->heartbeat_ms;
+    uint64_t silent_ms = (g->rest + SILENT_HEARTBEATS) * g->heartbeat_ms;
     return peer != NULL && peer->heard && g->now - peer->heard_ms <= silent_ms &&
            core_match(g->core, id, &match) && match > 0;
 }

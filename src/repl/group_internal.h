@@ -49,8 +49,8 @@ struct group {
     uint32_t id;
     uint64_t self;
     uint64_t heartbeat_ms;
-    bool rests_long;
-    bool hold; /* G8 */
+    uint32_t rest; /* in heartbeats: base/rest.h */
+    bool hold;     /* G8 */
     struct core *core;
     uint64_t now;
 

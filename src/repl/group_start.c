@@ -1,6 +1,7 @@
 /* group_start.c - starting a replica: with nothing, or with what its journal knew. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/rest.h"
 #include "repl/group_internal.h"
 
 #include <inttypes.h>
@@ -147,7 +148,7 @@ static dkv_err group_start(struct group *g, const struct group_config *config,
         .self = config->self,
         .election_ms = config->election_ms,
         .heartbeat_ms = config->heartbeat_ms,
-        .rests_long = config->rests_long,
+        .rest = g->rest,
         .seed = config->seed,
         .guards_off = config->guards_off,
         .host = group_host(g),
@@ -174,7 +175,7 @@ struct group *group_new(const struct group_config *config, const struct group_sa
     g->id = config->id;
     g->self = config->self;
     g->heartbeat_ms = config->heartbeat_ms;
-    g->rests_long = config->rests_long;
+    g->rest = rest_heartbeats(config->shards, config->election_ms, config->heartbeat_ms);
     g->hold = (config->guards_off & BIT(GUARD_HOLD)) == 0;
     g->now = now_ms;
     g->notice_ms = UINT64_MAX;

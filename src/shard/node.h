@@ -55,7 +55,7 @@ struct node_config {
     uint32_t piece_bytes;       /* tests: 0: SNAPSHOT_PIECE_BYTES, which is the most */
     uint32_t appends_bytes;     /* tests: of a link, and of a disk behind it; 0: LINK_APPENDS_BYTES */
     uint32_t backlog_bytes;     /* tests: of the journal; 0: JOURNAL_BACKLOG_BYTES */
-    bool rests_long;            /* tests: whatever rest_is_long() says */
+    uint32_t rest_shards;       /* tests: leaders rest as with so many shards; 0: the map's */
     uint32_t feature_level;     /* tests: the highest this program knows; 0: MAP_FEATURE_LEVEL */
     uint32_t guards_off;        /* tests: as in struct group_config */
     const struct node_tap *tap; /* tests: NULL in production */

@@ -14,7 +14,6 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/rest.h"
 #include "shard/drift.h"
 #include "shard/snapshots.h"
 
@@ -126,8 +125,6 @@ static struct replica *node_make_replica(struct node *n, struct seat *seat)
     for (uint32_t i = 0; i < first->replica_count; i++) {
         voters[i] = first->replicas[i].id;
     }
-    bool rests_long =
-        rest_is_long(n->config.map->shard_count - 1, n->config.election_ms, n->config.heartbeat_ms);
     struct replica_config config = {
         .group =
             {
@@ -137,7 +134,7 @@ static struct replica *node_make_replica(struct node *n, struct seat *seat)
                 .voter_count = founds ? first->replica_count : 0,
                 .election_ms = n->config.election_ms,
                 .heartbeat_ms = n->config.heartbeat_ms,
-                .rests_long = rests_long || n->config.rests_long,
+                .shards = n->config.rest_shards != 0 ? n->config.rest_shards : n->config.map->shard_count - 1,
                 .seed = n->config.seed + seat->shard,
                 .guards_off = n->config.guards_off,
             },

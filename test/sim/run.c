@@ -1,4 +1,5 @@
 /* run.c - one seed: a cluster under faults, then without, then judged. */
+#include "base/rest.h"
 #include "sim/crowd.h"
 #include "sim/faults.h"
 #include "sim/oracle.h"
@@ -257,7 +258,7 @@ static void run_make(struct sim *s)
     s->world->heartbeat_ms = (seed >> 33) % 2 == 0 ? WORLD_HEARTBEAT_MS : WORLD_HEARTBEAT_MS / 2;
     if ((seed >> 43) % 4 == 0) { /* as with hundreds of shards */
         s->world->heartbeat_ms = WORLD_ELECTION_MS / 10;
-        s->world->rests_long = true;
+        s->world->rest_shards = REST_SHARDS_FEW + 1;
     }
     s->world->appends_bytes = 1u << (10 + rng_below(&s->rng, 6));
     s->world->backlog_bytes = 1u << (8 + rng_below(&s->rng, 10));

@@ -254,7 +254,7 @@ static void host_fill_config(struct host *h, struct node_config *out)
         .segment_bytes = w->segment_bytes,
         .appends_bytes = w->appends_bytes,
         .backlog_bytes = w->backlog_bytes,
-        .rests_long = w->rests_long,
+        .rest_shards = w->rest_shards,
         .trailing_entries = w->trailing_entries,
         .piece_bytes = w->piece_bytes,
         .feature_level = h->level,

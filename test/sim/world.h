@@ -65,7 +65,7 @@ struct world {
     uint64_t segment_bytes;
     uint32_t appends_bytes;
     uint32_t backlog_bytes;
-    bool rests_long;
+    uint32_t rest_shards;
     uint32_t apply_ms; /* extra_ms of struct applying; a turn that has used up its time takes some */
     uint64_t snapshot_bytes;
     struct floor_rule floor;

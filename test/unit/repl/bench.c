@@ -1,6 +1,7 @@
 /* bench.c - one core on a bench. */
 #include "unit/repl/bench.h"
 
+#include "base/rest.h"
 #include "lib/asserts.h"
 
 #include <signal.h>
@@ -92,6 +93,7 @@ void bench_restart(struct bench *b, uint64_t self, const struct core_saved *save
         .self = self,
         .election_ms = ELECTION_MS,
         .heartbeat_ms = HEARTBEAT_MS,
+        .rest = rest_heartbeats(1, ELECTION_MS, HEARTBEAT_MS),
         .seed = 42,
         .guards_off = guards_off,
         .host = {.ctx = b,
