@@ -267,14 +267,14 @@ void core_early_settle(struct core *c)
     if (early_holds_dead(c)) {
         core_forget_leader(c);
     }
-    bool led = early_is_led(c);
-    c->early.fresh = c->early.fresh && !led;
-    if (led) {
+    if (early_is_led(c)) {
+        c->early = (struct early){.at_ms = UINT64_MAX};
         c->vacancy = (struct vacancy){0};
         c->lead_term = c->raft.state == RAFT_LEADER ? c->lead_term : 0;
+        return;
     }
     early_give_time(c);
-    if (led || (c->early.dead == 0 && !early_stands_in_vain(c) && !early_is_alone(c))) {
+    if (c->early.dead == 0 && !early_stands_in_vain(c) && !early_is_alone(c)) {
         c->early.at_ms = UINT64_MAX;
     } else if (core_guarded(c, GUARD_EARLY) && c->early.at_ms == UINT64_MAX &&
                raft_role(&c->raft) == RAFT_VOTER) {

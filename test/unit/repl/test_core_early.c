@@ -532,6 +532,19 @@ START_TEST(a_new_leader_is_not_disturbed)
 }
 END_TEST
 
+START_TEST(a_death_is_forgotten_under_the_next_leader_whose_heir_has_the_whole_timeout)
+{
+    struct bench b;
+    follow(&b, "1V2V3V", 0);
+    core_leader_died(b.core, b.now, 2);
+    hear_3(&b, append(1, 1, 1, NULL, 0));
+    hear_3(&b, (struct message){.kind = MESSAGE_TIMEOUT_NOW, .timeout_now = {1, 1}});
+    ck_assert(last_to(&b, 2)->vote.disrupt);
+    ck_assert_uint_ge(core_deadline(b.core), b.now + ELECTION_MS);
+    bench_end(&b);
+}
+END_TEST
+
 START_TEST(a_leader_that_is_heard_again_is_not_dead)
 {
     struct bench b;
@@ -627,6 +640,7 @@ Suite *core_early_suite(void)
     tcase_add_loop_test(t, of_two_that_stand_at_once_the_worse_one_defers_for_a_while, 0, 2);
     tcase_add_test(t, a_pre_vote_counts_for_its_own_term_alone);
     tcase_add_test(t, a_new_leader_is_not_disturbed);
+    tcase_add_test(t, a_death_is_forgotten_under_the_next_leader_whose_heir_has_the_whole_timeout);
     tcase_add_test(t, a_leader_that_is_heard_again_is_not_dead);
     tcase_add_test(t, a_snapshot_of_the_dead_leader_does_not_bring_it_back);
     tcase_add_test(t, a_standby_votes_and_does_not_stand);
