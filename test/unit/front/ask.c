@@ -5,6 +5,7 @@
 #include "proto/pack.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static void asked_read_page(struct asked *a, struct slice body)
 {
@@ -74,36 +75,47 @@ void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes)
     }
 }
 
-static struct world *running_with(uint32_t nodes, uint32_t shards, uint64_t segment_bytes)
+struct world *unstarted(uint32_t nodes, uint32_t shards)
 {
-    struct world *w = world_new(7, nodes, nodes < 3 ? 1 : 3, shards);
-    if (segment_bytes != 0) {
-        w->segment_bytes = segment_bytes;
-        w->appends_bytes = LINK_APPENDS_BYTES;
-        w->snapshot_bytes = SNAPSHOT_BYTES;
-        w->trailing_entries = 0;
-        w->piece_bytes = 0;
+    const char *seed = getenv("DKV_TEST_SEED");
+    return world_new(seed != NULL ? strtoull(seed, NULL, 10) : 7, nodes, nodes < 3 ? 1 : 3, shards);
+}
+
+static bool has_leaders_spread(const struct world *w)
+{
+    bool all = true;
+    for (uint32_t shard = 0; shard < w->map->shard_count; shard++) {
+        all = all && world_leader(w, shard) == map_shard(w->map, shard)->replicas[0].node;
     }
-    for (uint32_t i = 1; i <= nodes; i++) {
+    return all;
+}
+
+struct world *started(struct world *w)
+{
+    for (uint32_t i = 1; i <= w->node_count; i++) {
         world_start(w, i);
     }
-    for (uint64_t end = w->now_ms + 5000; w->now_ms < end;) {
-        world_step(w, end);
-    }
-    for (uint32_t shard = 0; shard <= shards; shard++) {
-        ck_assert_uint_ne(world_leader(w, shard), 0);
+    pass_ms(w, 5000);
+    for (uint64_t end_ms = w->now_ms + 10000; !has_leaders_spread(w); pass_ms(w, 100)) {
+        ck_assert_uint_lt(w->now_ms, end_ms);
     }
     return w;
 }
 
 struct world *running(uint32_t nodes, uint32_t shards)
 {
-    return running_with(nodes, shards, 0);
+    return started(unstarted(nodes, shards));
 }
 
 struct world *running_large(uint32_t nodes, uint32_t shards)
 {
-    return running_with(nodes, shards, SEGMENT_BYTES);
+    struct world *w = unstarted(nodes, shards);
+    w->segment_bytes = SEGMENT_BYTES;
+    w->appends_bytes = LINK_APPENDS_BYTES;
+    w->snapshot_bytes = SNAPSHOT_BYTES;
+    w->trailing_entries = 0;
+    w->piece_bytes = 0;
+    return started(w);
 }
 
 void pass_ms(struct world *w, uint64_t ms)

@@ -29,10 +29,15 @@ void ask(struct world *w, uint32_t node, const struct request *request, struct a
 /* Put so many keys, k0 and on, through that node, each with a value that does not compress. */
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes);
 
-/* A cluster in which every shard has a leader. */
+/* A cluster in which every shard is led by its first replica. Its seed is 7, or DKV_TEST_SEED: a test is to
+ * hold for any. One message in 50 is up to 60 ms late, so who counts time calls net_sim_calm(). */
 struct world *running(uint32_t nodes, uint32_t shards);
 
-/* The same with journals that take large values and keep as much as those of the server do. */
+/* Its two steps, for who changes a setting between them. */
+struct world *unstarted(uint32_t nodes, uint32_t shards);
+struct world *started(struct world *w);
+
+/* One with journals that take large values and keep as much as those of the server do. */
 struct world *running_large(uint32_t nodes, uint32_t shards);
 
 /* Let time pass. */

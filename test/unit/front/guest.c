@@ -146,11 +146,11 @@ const char *guest_hear(struct guest *g)
 {
     uint64_t end = g->hall->world->now_ms + 20000;
     hall_pass(g->hall, ON_ITS_WAY_MS);
-    while (!door_is_idle(g->hall->door) && g->hall->world->now_ms < end) {
+    for (uint64_t idle_ms = 0; idle_ms < ON_ITS_WAY_MS; idle_ms++) { /* it may be idle between two reads */
+        idle_ms = door_is_idle(g->hall->door) ? idle_ms : 0;
+        ck_assert_uint_lt(g->hall->world->now_ms, end);
         hall_pass(g->hall, 1);
     }
-    ck_assert(door_is_idle(g->hall->door));
-    hall_pass(g->hall, ON_ITS_WAY_MS);
     guest_show(g);
     return g->text;
 }

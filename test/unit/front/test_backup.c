@@ -142,6 +142,7 @@ static unsigned copy_through_death(bool leader_dies, unsigned kill_at)
     uint32_t leader = world_leader(w, SHARD);
     uint32_t source = leader_dies ? leader : leader % 3 + 1;
     uint32_t through = up_but(w, source);
+    net_sim_calm(w->net); /* step() asks once, where a client would outlast a long election */
     put_keys(w, through);
     put_pair(w, through, 1);
     struct copy_source from = source_of(w, source);

@@ -223,7 +223,7 @@ START_TEST(a_leader_without_room_is_busy_only_while_writes_are_applied)
     const bool is_stuck = _i == 2;
     const struct request earlier = write_of(CROWD + 2, 1, LONG_BYTES);
     send(leader, earlier, &first);
-    send(_i == 1 ? follower : leader, crowd_the_leader(is_stuck ? 1000 : 50), &copy);
+    send(_i == 1 ? follower : leader, crowd_the_leader(is_stuck ? 1000 : 30), &copy);
     send(leader, earlier, &first); /* to remember is no sign of life */
     ck_assert(first.reply.repeated);
     pass_ms(world, 10000);
@@ -241,7 +241,7 @@ START_TEST(a_node_without_a_replica_does_not_forget_a_busy_leader)
     net_sim_calm(world->net);
     ck_assert_ptr_null(world_replica(world, outsider, SHARD));
     send(outsider, write_of(CROWD + 2, 1, 1), &first);
-    send(outsider, crowd_the_leader(50), &copy);
+    send(outsider, crowd_the_leader(30), &copy);
     pass_ms(world, 10000);
     ck_assert(copy.reply.busy);
     ck_assert_uint_eq(node_leader(world->hosts[outsider].node, SHARD), leader);

@@ -114,7 +114,8 @@ START_TEST(they_take_turns_and_leave_the_memory_free)
 }
 END_TEST
 
-/* Nobody can disown those answers but their clients. */
+/* Nobody can disown those answers but their clients. Beyond the limit come two writes of each node to each
+ * shard at most: one is under way, and one has just ended and is not yet in the sum of the leader's node. */
 START_TEST(those_of_many_clients_are_refused_when_the_memory_is_full)
 {
     begin(3, 2);
@@ -124,7 +125,7 @@ START_TEST(those_of_many_clients_are_refused_when_the_memory_is_full)
         submit(i, node, of_client(q, i, node));
     }
     await_all();
-    ck_assert_uint_le(peak_bytes, MEMORY_BYTES + 3 * 2 * (FOUND_BYTES + 1024)); /* one a node and shard */
+    ck_assert_uint_le(peak_bytes, MEMORY_BYTES + 2 * 3 * 2 * FOUND_BYTES);
     ck_assert_uint_gt(ended_as(DKV_OK), MEMORY_BYTES / FOUND_BYTES / 2);
     ck_assert_uint_eq(ended_as(DKV_OK) + ended_as(DKV_LIMIT), WRITES);
 }
@@ -179,6 +180,7 @@ START_TEST(those_that_wait_outlast_an_election_within_a_quarter_of_their_time)
     begin(3, 2);
     uint32_t leader = world_leader(world, 1);
     struct request q = swap(keys[1]);
+    net_sim_calm(world->net);
     world->hosts[leader].pause_until = world->now_ms + 20000;
     for (unsigned i = 0; i < WRITES; i++) {
         submit(i, leader % 3 + 1, q);

@@ -295,6 +295,7 @@ static uint32_t snapshot_ahead_of_a_follower(void)
     world = running_large(3, 1);
     uint32_t leader = world_leader(world, 1);
     uint32_t slow = leader % 3 + 1;
+    net_sim_calm(world->net); /* a follower that seemed silent for a moment is sent more */
     put_noise(world, leader, 160, 256 << 10);
     world->hosts[slow].write_ms = 2000;
     put_noise(world, leader, 60, 256 << 10);

@@ -150,6 +150,7 @@ START_TEST(many_commands_sent_at_once_take_no_longer_than_a_few)
     struct world *w = running(3, 4);
     struct hall hall;
     struct guest guest;
+    net_sim_calm(w->net);
     hall_open(&hall, w, 1);
     guest_call(&guest, &hall);
     ck_assert_str_eq(guest_ask(&guest, "SET text v"), "+OK");
@@ -163,7 +164,7 @@ START_TEST(many_commands_sent_at_once_take_no_longer_than_a_few)
     for (uint64_t idle_ms = 0; idle_ms < 50; idle_ms = door_is_idle(hall.door) ? idle_ms + 1 : 0) {
         hall_pass(&hall, 1);
     }
-    ck_assert_uint_lt(w->now_ms - begin, 1000);
+    ck_assert_uint_lt(w->now_ms - begin, 500);
     guest_fini(&guest);
     hall_close(&hall);
     world_free(w);

@@ -9,14 +9,10 @@
 
 static struct world *resting(uint32_t shards, uint32_t heartbeat_ms)
 {
-    struct world *w = world_new(7, 3, 3, shards);
+    struct world *w = unstarted(3, shards);
     w->heartbeat_ms = heartbeat_ms;
     net_sim_calm(w->net);
-    for (uint32_t i = 1; i <= 3; i++) {
-        world_start(w, i);
-    }
-    pass_ms(w, 2000);
-    ck_assert_uint_eq(world_leader(w, SHARD), 1);
+    ck_assert_uint_eq(world_leader(started(w), SHARD), 1);
     return w;
 }
 

@@ -140,6 +140,7 @@ START_TEST(who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask
     static const uint32_t timeouts_ms[] = {600, 800, 3000};
     struct world *w = running(5, 1); /* on n1, n2 and n3 */
     struct asked a;
+    net_sim_calm(w->net);
     world_kill(w, 2, false);
     world_kill(w, 3, false);
     pass_ms(w, 2000);
@@ -568,6 +569,7 @@ START_TEST(the_leaders_memory_decides_and_followers_apply_whatever_was_taken)
     struct asked a;
     struct request p = put("k", "v");
     uint32_t leader = world_leader(w, 1);
+    net_sim_calm(w->net); /* the write comes before the followers' word that they are full */
     for (uint32_t node = 1; node <= 3; node++) {
         limit(w, node, 0, 0, node == leader ? 0 : 1);
     }
