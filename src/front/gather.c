@@ -16,7 +16,8 @@ struct part {
     struct router_call call;
     struct gather *gather;
     uint32_t index;
-    struct buf keep; /* what its request points to */
+    struct buf keep;  /* what its request points to, */
+    struct buf token; /* and its token, if that is not the whole's */
 };
 
 struct gather {
@@ -24,6 +25,7 @@ struct gather {
     struct bulkhead *bulkhead; /* where it counts */
     const struct gather_rules *rules;
     void *ctx;
+    struct token brought; /* by a read; the call's promise has that, too, but grows with each answer */
     uint32_t n;
     uint32_t keys;
     uint32_t next;    /* the first part that was not asked */
@@ -36,6 +38,17 @@ struct gather {
 
 static void gather_on_part(struct router_call *call, const struct reply *reply);
 
+/* A part that reads is told of its own shard alone, if there is memory. The whole token, there and back for
+ * each shard, would cost the square of their number. */
+static void gather_narrow_token(const struct gather *g, struct part *part)
+{
+    if (g->brought.n > 0) {
+        buf_reset(&part->token);
+        token_encode_shard(&g->brought, part->call.request.shard, &part->token);
+        part->call.request.token = buf_ok(&part->token) ? buf_slice(&part->token) : part->call.request.token;
+    }
+}
+
 /* The next part takes this place. */
 static void gather_ask(struct gather *g, struct part *part)
 {
@@ -46,6 +59,7 @@ static void gather_ask(struct gather *g, struct part *part)
     part->call.request.timeout_ms = g->call->deadline_ms > now ? (uint32_t)(g->call->deadline_ms - now) : 1;
     buf_reset(&part->keep);
     g->rules->ask(g->ctx, part->index, &part->call.request, &part->keep);
+    gather_narrow_token(g, part);
     g->asked++;
     g->bulkhead->parts++;
     router_submit(g->call->router, &part->call);
@@ -57,6 +71,14 @@ static void gather_widen(struct gather *g, uint32_t width)
     struct part *part;
     while (g->asked < width && g->next < g->n && (part = mem_zalloc(1, sizeof *part)) != NULL) {
         gather_ask(g, part);
+    }
+}
+
+static void gather_free(struct gather *g)
+{
+    if (g != NULL) {
+        token_fini(&g->brought);
+        mem_free(g);
     }
 }
 
@@ -89,7 +111,7 @@ static void gather_finish(struct gather *g)
         gather_answer(g);
     }
     g->rules->release(g->ctx);
-    mem_free(g);
+    gather_free(g);
 }
 
 /* Room to keep so much more of an answer. Above half of the node's bound it is all that may still come or
@@ -163,6 +185,7 @@ static void gather_on_part(struct router_call *call, const struct reply *reply)
         return;
     }
     buf_fini(&part->keep);
+    buf_fini(&part->token);
     mem_free(part);
     if (g->asked == 0) {
         gather_finish(g);
@@ -177,10 +200,12 @@ void gather_start(struct router_call *call, uint32_t n, uint32_t keys, const str
     if (g != NULL) {
         *g = (struct gather){
             .call = call, .bulkhead = bulkhead_of(call), .rules = rules, .ctx = ctx, .n = n, .keys = keys};
-        gather_widen(g, GATHER_PARTS);
+        if (op_is_write(call->request.op) || token_decode(call->request.token, &g->brought) == DKV_OK) {
+            gather_widen(g, GATHER_PARTS);
+        }
     }
     if (g == NULL || g->asked == 0) {
-        mem_free(g);
+        gather_free(g);
         rules->release(ctx);
         router_fail(call, DKV_NO_MEMORY, NULL);
         return;

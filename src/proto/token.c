@@ -184,6 +184,15 @@ void token_encode(const struct token *t, struct buf *out)
     }
 }
 
+void token_encode_shard(const struct token *t, uint32_t shard, struct buf *out)
+{
+    struct token_place place = {0};
+    struct token one = *t;
+    one.n = token_find(t, shard, &place);
+    one.place = &place;
+    token_encode(&one, out);
+}
+
 /* Fails over max, and when it could have been written shorter. */
 static uint64_t token_read_number(struct reader *r, uint64_t max)
 {

@@ -294,6 +294,97 @@ START_TEST(the_token_of_an_mput_covers_all_its_shards_and_a_session_mget_sees_th
 }
 END_TEST
 
+/* A token that has seen the first entry of each of so many shards. */
+static struct slice token_of_all(uint32_t shards, struct buf *encoded)
+{
+    struct token token = {0};
+    for (uint32_t shard = 1; shard <= shards; shard++) {
+        token_add(&token, (struct token_place){.shard = shard, .index = 1});
+    }
+    token_encode(&token, encoded);
+    token_fini(&token);
+    return buf_slice(encoded);
+}
+
+static uint32_t places_of(const struct asked *a)
+{
+    struct token token;
+    ck_assert_int_eq(token_decode(asked_token(a), &token), DKV_OK);
+    uint32_t n = token.n;
+    token_fini(&token);
+    return n;
+}
+
+/* What node 1 sends to the others until it has answered. */
+static uint64_t bytes_for(struct world *w, const struct request *q, struct asked *a)
+{
+    const struct peers *peers = node_peers(w->hosts[1].node);
+    uint64_t bytes = 0;
+    for (uint32_t node = 2; node <= w->node_count; node++) {
+        bytes -= peers_drained(peers, node);
+    }
+    ask(w, 1, q, a);
+    ck_assert_int_eq(a->reply.err, DKV_OK);
+    for (uint32_t node = 2; node <= w->node_count; node++) {
+        bytes += peers_drained(peers, node);
+    }
+    return bytes;
+}
+
+START_TEST(parts_that_read_carry_their_own_place_alone_and_the_answer_has_all)
+{
+    enum { SHARDS = 30, ELSEWHERE = 12, ONE_PLACE_BYTES = 16 };
+    struct world *w = running(5, SHARDS);
+    struct buf token = {0};
+    struct buf body = {0};
+    struct buf keys = {0};
+    struct asked a;
+    char key[16];
+    for (uint32_t shard = 2; shard <= SHARDS; shard++) { /* of the first only the token tells */
+        buf_printf(&keys, "%s%s", shard == 2 ? "" : " ", key_in(w, shard, key));
+    }
+    mget_body(&body, buf_text(&keys));
+    net_sim_calm(w->net);
+    struct request q = {.op = OP_MGET, .value = buf_slice(&body), .consistency = READ_SESSION};
+    q.want_token = true;
+    ask(w, 1, &q, &a); /* it learns who leads */
+    uint64_t without = bytes_for(w, &q, &a);
+    ck_assert_uint_eq(places_of(&a), SHARDS - 1);
+    q.token = token_of_all(SHARDS, &token);
+    uint64_t with = bytes_for(w, &q, &a);
+    ck_assert_uint_eq(places_of(&a), SHARDS);
+    ck_assert_uint_gt(with, without);
+    ck_assert_uint_le(with - without, (uint64_t)ELSEWHERE * ONE_PLACE_BYTES);
+    buf_fini(&token);
+    buf_fini(&body);
+    buf_fini(&keys);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(each_part_of_an_mput_depends_on_the_whole_token)
+{
+    struct world *w = running(3, 3);
+    struct buf token = {0};
+    struct buf body = {0};
+    struct asked a;
+    char keys[2][16];
+    char puts[64];
+    snprintf(puts, sizeof puts, "%s=1 %s=2", key_in(w, 1, keys[0]), key_in(w, 2, keys[1]));
+    mput_body(&body, puts);
+    ask(w, 1, &(struct request){.op = OP_MPUT, .value = buf_slice(&body), .token = token_of_all(3, &token)},
+        &a);
+    struct request q = get(keys[0], READ_LINEARIZABLE);
+    q.want_token = true;
+    ask(w, 1, &q, &a);
+    ck_assert_str_eq(a.value, "1");
+    ck_assert_uint_eq(places_of(&a), 3);
+    buf_fini(&token);
+    buf_fini(&body);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_token_that_is_none_refuses_the_whole)
 {
     static const enum op ops[] = {OP_MGET, OP_MPUT, OP_SCAN, OP_GET};
@@ -632,6 +723,8 @@ Suite *many_suite(void)
     tcase_add_test(t, a_part_that_may_have_happened_is_unknown_and_the_others_are_told_apart);
     tcase_add_test(t, each_shard_applies_its_part_of_an_mput_once_however_often_it_comes);
     tcase_add_test(t, the_token_of_an_mput_covers_all_its_shards_and_a_session_mget_sees_them);
+    tcase_add_test(t, parts_that_read_carry_their_own_place_alone_and_the_answer_has_all);
+    tcase_add_test(t, each_part_of_an_mput_depends_on_the_whole_token);
     tcase_add_test(t, a_token_that_is_none_refuses_the_whole);
     tcase_add_test(t, more_parts_than_go_out_at_once_are_all_answered);
     tcase_add_test(t, many_shards_on_slow_disks_take_few_times_as_long_as_one);
