@@ -34,6 +34,18 @@ static void route_inherit(struct route *r, const struct route *old)
     }
 }
 
+/* The old one's, which it gives up, if that has the same points; NULL: no memory. The map is asked for after
+ * each failover, and to build the ring of a thousand shards holds up the caller's loop for tens of ms. */
+static struct ring *route_ring_for(struct route *old, const struct map *map)
+{
+    if (old->map == NULL || old->map->shard_count != map->shard_count || old->map->vnodes != map->vnodes) {
+        return ring_new(map);
+    }
+    struct ring *ring = old->ring;
+    old->ring = NULL;
+    return ring;
+}
+
 dkv_err route_take_map(struct route *r, struct slice body)
 {
     struct route next = {0};
@@ -42,9 +54,9 @@ dkv_err route_take_map(struct route *r, struct slice body)
         return err;
     }
     next.leader_count = next.map->shards[next.map->shard_count - 1].id + 1; /* they ascend */
-    next.ring = ring_new(next.map);
     next.leaders = mem_zalloc(next.leader_count, sizeof next.leaders[0]);
-    if (next.ring == NULL || next.leaders == NULL) {
+    next.ring = next.leaders == NULL ? NULL : route_ring_for(r, next.map);
+    if (next.ring == NULL) {
         route_fini(&next);
         return DKV_NO_MEMORY;
     }

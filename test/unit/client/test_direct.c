@@ -628,6 +628,33 @@ START_TEST(without_memory_for_the_map_home_is_asked)
 }
 END_TEST
 
+START_TEST(a_ring_is_built_anew_only_for_other_points)
+{
+    struct buf body = {0};
+    struct route route = {0};
+    struct map *map = town_map(3);
+    map_encode(map, &body);
+    ck_assert_int_eq(route_take_map(&route, buf_slice(&body)), DKV_OK);
+    const uintptr_t first = (uintptr_t)route.ring; /* the next is made before this one goes */
+    map->epoch++;
+    map->vnodes += _i == 1;
+    map->shard_count -= _i == 2;
+    buf_reset(&body);
+    map_encode(map, &body);
+    for (int n = 0; route_epoch(&route) == 1; n++) {
+        ck_assert_uint_eq((uintptr_t)route.ring, first);
+        mem_fail_after(n);
+        dkv_err err = route_take_map(&route, buf_slice(&body));
+        mem_fail_after(-1);
+        ck_assert(err == DKV_OK || err == DKV_NO_MEMORY);
+    }
+    ck_assert_int_eq((uintptr_t)route.ring == first, _i == 0);
+    route_fini(&route);
+    map_free(map);
+    buf_fini(&body);
+}
+END_TEST
+
 /* Whatever happens to nodes and leaders: every call ends, in its time, and the client comes back to asking
  * the leaders. */
 START_TEST(it_finds_back_to_the_leaders_after_anything)
@@ -697,6 +724,7 @@ Suite *direct_suite(void)
     tcase_add_test(t, reads_that_any_replica_may_answer_stay_at_home_if_it_has_one);
     tcase_add_test(t, a_map_that_makes_no_sense_changes_nothing);
     tcase_add_test(t, without_memory_for_the_map_home_is_asked);
+    tcase_add_loop_test(t, a_ring_is_built_anew_only_for_other_points, 0, 3);
     tcase_add_test(t, it_finds_back_to_the_leaders_after_anything);
     suite_add_tcase(s, t);
     return s;
