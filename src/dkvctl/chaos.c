@@ -31,7 +31,8 @@
 
 #define CHAOS_TURN_MS    10u
 #define CHAOS_ALIVE_US   30000000u /* for every shard to take writes again after all was healed */
-#define CHAOS_EQUAL_US   30000000u /* for replicas to be compared after the last write */
+#define CHAOS_EQUAL_US   30000000u /* for replicas to be compared after the last write, */
+#define CHAOS_SHARD_US   125000u   /* and more for each shard: a node compares eight in its second */
 #define CHAOS_OTHERS_US  10000000u /* the same of a cluster that may do so every five minutes */
 #define CHAOS_LOOK_US    100000u   /* from one look at the states to the next */
 #define CHAOS_BEHIND_US  250000u   /* a replica keeps up if it has what was committed so long ago, */
@@ -390,7 +391,8 @@ static enum chaos_states chaos_look_at_states(const struct chaos *c)
 static void course_compare(struct course *o)
 {
     struct chaos *c = o->chaos;
-    uint64_t wait_us = chaos_needs_all(c) ? CHAOS_EQUAL_US : CHAOS_OTHERS_US;
+    uint64_t all_us = CHAOS_EQUAL_US + (uint64_t)load_shards(c->load) * CHAOS_SHARD_US;
+    uint64_t wait_us = chaos_needs_all(c) ? all_us : CHAOS_OTHERS_US;
     uint64_t end = session_now_us() + wait_us;
     chaos_say(c, "waiting up to %" PRIu64 " s for the replicas to compare their states", wait_us / 1000000);
     c->states = STATES_UNKNOWN;
