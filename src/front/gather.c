@@ -39,13 +39,16 @@ struct gather {
 static void gather_on_part(struct router_call *call, const struct reply *reply);
 
 /* A part that reads is told of its own shard alone, if there is memory. The whole token, there and back for
- * each shard, would cost the square of their number. */
+ * each shard, would cost the square of their number; as do the answers of shards that all depend on all. */
 static void gather_narrow_token(const struct gather *g, struct part *part)
 {
+    struct request *q = &part->call.request;
+    struct token_place place;
     if (g->brought.n > 0) {
         buf_reset(&part->token);
-        token_encode_shard(&g->brought, part->call.request.shard, &part->token);
-        part->call.request.token = buf_ok(&part->token) ? buf_slice(&part->token) : part->call.request.token;
+        token_encode_place(&g->brought, token_find(&g->brought, q->shard, &place) ? &place : NULL,
+                           &part->token);
+        q->token = buf_ok(&part->token) ? buf_slice(&part->token) : q->token;
     }
 }
 
@@ -200,9 +203,10 @@ void gather_start(struct router_call *call, uint32_t n, uint32_t keys, const str
     if (g != NULL) {
         *g = (struct gather){
             .call = call, .bulkhead = bulkhead_of(call), .rules = rules, .ctx = ctx, .n = n, .keys = keys};
-        if (op_is_write(call->request.op) || token_decode(call->request.token, &g->brought) == DKV_OK) {
-            gather_widen(g, GATHER_PARTS);
+        if (!op_is_write(call->request.op)) {
+            (void)!token_decode(call->request.token, &g->brought); /* no memory: it stays empty */
         }
+        gather_widen(g, GATHER_PARTS);
     }
     if (g == NULL || g->asked == 0) {
         gather_free(g);

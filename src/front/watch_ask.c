@@ -128,11 +128,7 @@ static struct watch_ask *ask_new(struct watch_part *part)
     ask->limit_bytes = (uint32_t)w->quota_bytes;
     buf_put(&ask->key, w->call->request.key);
     if (part->placed) {
-        struct token cursor = {.cluster = w->cursor.cluster, .epoch = w->cursor.epoch};
-        token_add(&cursor, part->place);
-        token_encode(&cursor, &ask->token);
-        ask->token.failed = ask->token.failed || cursor.now;
-        token_fini(&cursor);
+        token_encode_place(&w->cursor, &part->place, &ask->token);
     }
     if (!buf_ok(&ask->key) || !buf_ok(&ask->token)) {
         ask_free(ask);

@@ -184,12 +184,13 @@ void token_encode(const struct token *t, struct buf *out)
     }
 }
 
-void token_encode_shard(const struct token *t, uint32_t shard, struct buf *out)
+void token_encode_place(const struct token *t, const struct token_place *place, struct buf *out)
 {
-    struct token_place place = {0};
-    struct token one = *t;
-    one.n = token_find(t, shard, &place);
-    one.place = &place;
+    struct token_place copy = {0};
+    struct token one = {.cluster = t->cluster, .epoch = t->epoch, .place = &copy};
+    if (place != NULL) {
+        one.place[one.n++] = *place;
+    }
     token_encode(&one, out);
 }
 

@@ -61,8 +61,8 @@ bool token_find(const struct token *t, uint32_t shard, struct token_place *out);
 /* Nothing for the empty token. Check buf_ok(). */
 void token_encode(const struct token *t, struct buf *out);
 
-/* The same without the places of all other shards: all that a read of that one needs. */
-void token_encode_shard(const struct token *t, uint32_t shard, struct buf *out);
+/* The same of a token with t's cluster and epoch, and that place alone, or none (NULL). */
+void token_encode_place(const struct token *t, const struct token_place *place, struct buf *out);
 
 /* What a place takes when encoded, and whether places of so many bytes together fit a token. */
 size_t token_place_bytes(const struct token_place *p);

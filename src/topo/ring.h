@@ -1,6 +1,6 @@
 /* ring.h - which shard owns a key: consistent hashing with virtual nodes (Karger et al. 1997).
  *
- * Built once per epoch of the cluster map, then only read. A key's position is the hash of what stands
+ * Built of the map's shards and vnodes alone, then only read. A key's position is the hash of what stands
  * between its first '{' and the next '}' when that is not empty (the tag), else of the whole key; its owner
  * is the shard of the first point at or after that position, wrapping around.
  *

@@ -78,7 +78,7 @@ void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes)
 struct world *unstarted(uint32_t nodes, uint32_t shards)
 {
     const char *seed = getenv("DKV_TEST_SEED");
-    return world_new(seed != NULL ? strtoull(seed, NULL, 10) : 7, nodes, nodes < 3 ? 1 : 3, shards);
+    return world_new(seed != NULL ? strtoull(seed, NULL, 0) : 7, nodes, nodes < 3 ? 1 : 3, shards);
 }
 
 static bool has_leaders_spread(const struct world *w)

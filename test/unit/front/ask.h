@@ -30,7 +30,7 @@ void ask(struct world *w, uint32_t node, const struct request *request, struct a
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes);
 
 /* A cluster in which every shard is led by its first replica. Its seed is 7, or DKV_TEST_SEED: a test is to
- * hold for any. One message in 50 is up to 60 ms late, so who counts time calls net_sim_calm(). */
+ * hold for any. One message in 50 is up to 60 ms late, so who counts on times calls net_sim_calm(). */
 struct world *running(uint32_t nodes, uint32_t shards);
 
 /* Its two steps, for who changes a setting between them. */

@@ -205,7 +205,7 @@ START_TEST(a_copy_does_not_wait_for_an_entry_of_an_earlier_term)
 }
 END_TEST
 
-/* Returns a write for which there will be no room. */
+/* Returns a write for which there will be no room. The later half of its wait is judged, and has 50 ms. */
 static struct request crowd_the_leader(uint64_t write_ms)
 {
     static struct asked crowd[CROWD];

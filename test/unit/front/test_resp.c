@@ -687,7 +687,7 @@ START_TEST(writes_of_several_clients_at_once_are_company_for_each_other)
 {
     const struct node *node = hall.world->hosts[1].node;
     struct guest other;
-    net_sim_calm(hall.world->net);
+    net_sim_calm(hall.world->net); /* what is sent at once comes at once */
     guest_call(&other, &hall);
     guest_send_text(&guest, "SET a 1\nSET b 1\nGET a\n");
     guest_send_text(&other, "GET b\n");

@@ -487,7 +487,7 @@ END_TEST
 START_TEST(so_does_what_is_made_of_other_commands)
 {
     struct buf lines = {0};
-    net_sim_calm(hall.world->net);
+    net_sim_calm(hall.world->net); /* or each might be done before the next has come */
     for (unsigned i = 0; i < 4; i++) {
         buf_put_text(&lines, _i == 0 ? "SET k " : "APPEND k "); /* a bundle; a value that grows */
         memset(buf_extend(&lines, 10000), 'v', 10000);

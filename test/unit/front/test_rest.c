@@ -31,9 +31,9 @@ START_TEST(only_leaders_of_many_shards_with_a_long_timeout_wait_for_the_third_he
         uint32_t heartbeat_ms;
         uint64_t heartbeats;
     } cases[] = {
-        {REST_SHARDS_FEW, HEARTBEAT_MS, 2},
-        {REST_SHARDS_FEW + 1, HEARTBEAT_MS, 3},
-        {REST_SHARDS_FEW + 1, HEARTBEAT_MS + 1, 2},
+        {REST_SHARDS_FEW, HEARTBEAT_MS, 2},         {REST_SHARDS_FEW + 1, HEARTBEAT_MS, 3},
+        {REST_SHARDS_FEW + 1, HEARTBEAT_MS + 1, 2}, {1, WORLD_ELECTION_MS / 8, 2},
+        {1, WORLD_ELECTION_MS / 8 + 1, 1},
     };
     struct world *w = resting(cases[_i].shards, cases[_i].heartbeat_ms);
     ck_assert_uint_eq(next_rest_ms(w), cases[_i].heartbeats * cases[_i].heartbeat_ms);
@@ -83,7 +83,7 @@ Suite *rest_suite(void)
     TCase *t = tcase_create("rest");
     tcase_set_timeout(t, 60);
     tcase_add_loop_test(t, only_leaders_of_many_shards_with_a_long_timeout_wait_for_the_third_heartbeat, 0,
-                        3);
+                        5);
     tcase_add_loop_test(t, a_follower_is_in_step_for_two_heartbeats_beyond_a_long_rest, 0, 2);
     tcase_add_test(t, a_voter_that_begins_waits_longer_than_a_long_rest_for_its_leader);
     suite_add_tcase(s, t);

@@ -559,8 +559,8 @@ static struct world *poisoned(uint32_t nodes)
 {
     struct someone liar = {.w = running(nodes, 2)};
     struct someone author = {.w = liar.w};
-    net_sim_calm(liar.w->net);
-    pass_ms(liar.w, 3000); /* every node knows commands that carry tokens */
+    net_sim_calm(liar.w->net); /* reads are timed */
+    pass_ms(liar.w, 3000);     /* every node knows commands that carry tokens */
     reader_put(&author, 1, key_of(liar.w, 2), "v");
     reader_make_up(&liar, 2);
     reader_put(&liar, 1, key_of(liar.w, 1), "lie");

@@ -680,7 +680,7 @@ static void disturb(struct world *w, struct rng *rng, struct watcher *watchers, 
 START_TEST(every_write_is_seen_once_and_in_order_while_nodes_and_links_come_and_go)
 {
     const char *given = getenv("DKV_TEST_SEED");
-    struct rng rng = {given != NULL ? strtoull(given, NULL, 0) : 11};
+    struct rng rng = {given != NULL ? strtoull(given, NULL, 0) : 7};
     printf("DKV_TEST_SEED=%" PRIu64 "\n", rng.state);
     struct world *w = running(5, 4);
     struct watcher watchers[3];

@@ -128,18 +128,18 @@ START_TEST(a_token_over_its_limit_is_now_and_stays_it)
 }
 END_TEST
 
-START_TEST(cut_to_one_shard_a_token_keeps_its_cluster_and_epoch)
+START_TEST(cut_to_one_place_a_token_keeps_its_cluster_and_epoch)
 {
     struct token all = {.cluster = 9, .epoch = 5};
     struct token one;
     struct buf bytes = {0};
     token_add(&all, (struct token_place){.shard = 1, .index = 10});
     token_add(&all, (struct token_place){.shard = 3, .index = 30});
-    token_encode_shard(&all, (uint32_t)_i, &bytes);
+    token_encode_place(&all, _i == 0 ? NULL : &all.place[1], &bytes);
     ck_assert_int_eq(token_decode(buf_slice(&bytes), &one), DKV_OK);
     ck_assert(one.cluster == 9 && one.epoch == 5 && !one.now);
-    ck_assert_uint_eq(one.n, _i != 2);
-    ck_assert(_i == 2 || (one.place[0].shard == (uint32_t)_i && one.place[0].index == 10ull * (unsigned)_i));
+    ck_assert_uint_eq(one.n, (unsigned)_i);
+    ck_assert(_i == 0 || (one.place[0].shard == 3 && one.place[0].index == 30));
     token_fini(&all);
     token_fini(&one);
     buf_fini(&bytes);
@@ -326,7 +326,7 @@ Suite *token_suite(void)
     tcase_set_timeout(t, 30);
     tcase_add_test(t, random_places_and_merges_leave_the_latest_of_each_shard);
     tcase_add_test(t, a_token_over_its_limit_is_now_and_stays_it);
-    tcase_add_loop_test(t, cut_to_one_shard_a_token_keeps_its_cluster_and_epoch, 1, 4);
+    tcase_add_loop_test(t, cut_to_one_place_a_token_keeps_its_cluster_and_epoch, 0, 2);
     tcase_add_test(t, small_places_of_hundreds_of_shards_fit);
     tcase_add_test(t, without_memory_a_token_is_now_and_decoding_says_so);
     tcase_add_test(t, what_no_encoder_writes_is_refused);
