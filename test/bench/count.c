@@ -94,6 +94,21 @@ static void count_turn(struct count *c)
     world_step(c->world, c->world->now_ms + 1);
 }
 
+static bool count_is_all_applied(const struct world *w)
+{
+    for (uint32_t shard = 1; shard < w->map->shard_count; shard++) {
+        for (uint32_t node = 2; node <= COUNT_NODES; node++) {
+            if (state_index(replica_state(node_replica(w->hosts[node].node, shard))) !=
+                state_index(replica_state(node_replica(w->hosts[1].node, shard)))) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+/* Until followers have done their part, too: else what is counted has some of the run before it, and lacks
+ * some of its own, as chance will. */
 static void count_run(struct count *c, enum op op, uint64_t operations)
 {
     c->op = op;
@@ -103,7 +118,7 @@ static void count_run(struct count *c, enum op op, uint64_t operations)
     for (unsigned i = 0; i < COUNT_CLIENTS * COUNT_WINDOW && c->asked < operations; i++) {
         count_ask(&c->calls[i]);
     }
-    while (c->answered < operations) {
+    while (c->answered < operations || !count_is_all_applied(c->world)) {
         count_turn(c);
     }
 }
