@@ -203,8 +203,8 @@ void gather_start(struct router_call *call, uint32_t n, uint32_t keys, const str
     if (g != NULL) {
         *g = (struct gather){
             .call = call, .bulkhead = bulkhead_of(call), .rules = rules, .ctx = ctx, .n = n, .keys = keys};
-        if (!op_is_write(call->request.op)) {
-            (void)!token_decode(call->request.token, &g->brought); /* no memory: it stays empty */
+        if (!op_is_write(call->request.op) && token_decode(call->request.token, &g->brought) != DKV_OK) {
+            ensure(g->brought.n == 0); /* no memory: the parts get all of it */
         }
         gather_widen(g, GATHER_PARTS);
     }
