@@ -331,6 +331,7 @@ START_TEST(a_page_grows_older_while_its_last_shard_is_waited_for)
     struct world *w = running(5, 2);
     uint32_t node = node_with_the_first_shard_alone(w);
     enum { UNBOUNDED, BOUNDED, TOO_SLOW }; /* the last has no patience left to read anew */
+    net_sim_calm(w->net);                  /* the others have 50 ms of it */
     for (int how = UNBOUNDED; how <= TOO_SLOW; how++) {
         struct request any = page(READ_STALE);
         struct asked a;
