@@ -98,8 +98,8 @@ static bool count_is_all_applied(const struct world *w)
 {
     for (uint32_t shard = 1; shard < w->map->shard_count; shard++) {
         for (uint32_t node = 2; node <= COUNT_NODES; node++) {
-            if (state_index(replica_state(node_replica(w->hosts[node].node, shard))) !=
-                state_index(replica_state(node_replica(w->hosts[1].node, shard)))) {
+            if (state_index(replica_state(world_replica(w, node, shard))) !=
+                state_index(replica_state(world_replica(w, 1, shard)))) {
                 return false;
             }
         }

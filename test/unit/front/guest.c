@@ -50,6 +50,15 @@ void hall_pass(struct hall *h, uint64_t ms)
     }
 }
 
+void hall_await_idle(struct hall *h, uint64_t ms)
+{
+    const uint64_t end = h->world->now_ms + 20000 - ON_ITS_WAY_MS; /* with the way there, 20 s */
+    for (uint64_t idle_ms = 0; idle_ms < ms; idle_ms = door_is_idle(h->door) ? idle_ms + 1 : 0) {
+        ck_assert_uint_lt(h->world->now_ms, end);
+        hall_pass(h, 1);
+    }
+}
+
 void hall_settle(struct hall *h)
 {
     hall_pass(h, 100);
@@ -144,13 +153,8 @@ static void guest_show(struct guest *g)
 
 const char *guest_hear(struct guest *g)
 {
-    uint64_t end = g->hall->world->now_ms + 20000;
     hall_pass(g->hall, ON_ITS_WAY_MS);
-    for (uint64_t idle_ms = 0; idle_ms < ON_ITS_WAY_MS; idle_ms++) { /* it may be idle between two reads */
-        idle_ms = door_is_idle(g->hall->door) ? idle_ms : 0;
-        ck_assert_uint_lt(g->hall->world->now_ms, end);
-        hall_pass(g->hall, 1);
-    }
+    hall_await_idle(g->hall, ON_ITS_WAY_MS);
     guest_show(g);
     return g->text;
 }

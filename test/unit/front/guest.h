@@ -28,6 +28,9 @@ void hall_close(struct hall *h);
 void hall_pass(struct hall *h, uint64_t ms); /* let time pass */
 void hall_settle(struct hall *h);            /* until all that was asked is answered */
 
+/* Let time pass until the door has been idle for so long on end: it may be idle between two reads, too. */
+void hall_await_idle(struct hall *h, uint64_t ms);
+
 void guest_call(struct guest *g, struct hall *h);
 void guest_fini(struct guest *g); /* hangs up */
 

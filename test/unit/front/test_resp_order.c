@@ -161,9 +161,7 @@ START_TEST(many_commands_sent_at_once_take_no_longer_than_a_few)
         guest_command(&guest, streams[_i].has_key ? said : command);
     }
     const uint64_t begin = w->now_ms;
-    for (uint64_t idle_ms = 0; idle_ms < 50; idle_ms = door_is_idle(hall.door) ? idle_ms + 1 : 0) {
-        hall_pass(&hall, 1);
-    }
+    hall_await_idle(&hall, 50);
     ck_assert_uint_lt(w->now_ms - begin, 500);
     guest_fini(&guest);
     hall_close(&hall);
