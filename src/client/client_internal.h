@@ -43,8 +43,8 @@
 #define CLIENT_GRACE_MS        200u /* for a new home to greet, before others are tried, too */
 #define CLIENT_DOUBLINGS_MAX   4u   /* of that, for a call that hangs wherever it is sent */
 #define CLIENT_WHY_BYTES       384u
-#define CLIENT_DETOURS         4u /* answers that came by way of another node, before the map is asked for */
-#define CLIENT_MAP_MS          5000u /* it is not asked for more often */
+#define CLIENT_DETOURS         4u /* answers that came by way of another node, before it asks where to go */
+#define CLIENT_MAP_MS          5000u /* it does not ask more often */
 #define CLIENT_SHUN_MS         1000u /* an endpoint where nobody answered is only dialed as home before */
 
 /* For so long a node's clock is believed: it or ours may drift, or stand still. */

@@ -20,25 +20,30 @@ void route_fini(struct route *r)
     *r = (struct route){0};
 }
 
+static bool route_knows(const struct route *r, uint32_t shard)
+{
+    return r->map != NULL && shard != META_GROUP && shard < r->map->shard_count;
+}
+
 /* Ids of nodes are never used again, so what was known of them still holds. */
 static void route_inherit(struct route *r, const struct route *old)
 {
     for (uint32_t i = 0; i < r->map->shard_count; i++) {
         const struct map_shard *shard = &r->map->shards[i];
-        uint8_t leader = shard->id < old->leader_count ? old->leaders[shard->id] : 0;
+        uint8_t leader = route_knows(old, i) ? old->leaders[i] : 0;
         bool may_lead = map_replica_on(shard, leader) != NULL;
-        r->leaders[shard->id] = may_lead ? leader : (uint8_t)shard->replicas[0].node;
+        r->leaders[i] = may_lead ? leader : (uint8_t)shard->replicas[0].node;
     }
     for (size_t i = 0; i <= NODES_MAX; i++) {
         r->endpoints[i] = old->map == NULL ? ROUTE_ANY : old->endpoints[i];
     }
 }
 
-/* The old one's, which it gives up, if that has the same points; NULL: no memory. The map is asked for after
- * each failover, and to build the ring of a thousand shards holds up the caller's loop for tens of ms. */
+/* The old one's, which it gives up, if that fits; NULL: no memory. To build the ring of a thousand shards
+ * holds up the caller's loop for tens of ms, and the map changes with each replica that moves. */
 static struct ring *route_ring_for(struct route *old, const struct map *map)
 {
-    if (old->map == NULL || old->map->shard_count != map->shard_count || old->map->vnodes != map->vnodes) {
+    if (old->ring == NULL || !ring_is_of(old->ring, map)) {
         return ring_new(map);
     }
     struct ring *ring = old->ring;
@@ -53,8 +58,7 @@ dkv_err route_take_map(struct route *r, struct slice body)
     if (err != DKV_OK) {
         return err;
     }
-    next.leader_count = next.map->shards[next.map->shard_count - 1].id + 1; /* they ascend */
-    next.leaders = mem_zalloc(next.leader_count, sizeof next.leaders[0]);
+    next.leaders = mem_zalloc(next.map->shard_count, sizeof next.leaders[0]);
     next.ring = next.leaders == NULL ? NULL : route_ring_for(r, next.map);
     if (next.ring == NULL) {
         route_fini(&next);
@@ -81,7 +85,7 @@ void route_place(struct route *r, struct slice node, size_t endpoint)
 
 void route_note(struct route *r, const struct reply *rep)
 {
-    if (r->map == NULL || rep->shard == META_GROUP || rep->shard >= r->leader_count) {
+    if (!route_knows(r, rep->shard)) {
         return;
     }
     uint8_t *leader = &r->leaders[rep->shard];
@@ -129,8 +133,7 @@ static bool route_has_replica(const struct route *r, uint32_t shard, size_t endp
 size_t route_find(const struct route *r, const struct request *req, size_t home)
 {
     uint32_t shard = r->map == NULL ? META_GROUP : route_shard(r, req);
-    if (shard == META_GROUP || shard >= r->leader_count ||
-        (!route_needs_leader(req) && route_has_replica(r, shard, home))) {
+    if (!route_knows(r, shard) || (!route_needs_leader(req) && route_has_replica(r, shard, home))) {
         return ROUTE_ANY;
     }
     uint8_t leader = r->leaders[shard];

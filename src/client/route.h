@@ -22,8 +22,7 @@ struct ring;
 struct route {
     struct map *map; /* owned, as all of these; NULL: not known */
     struct ring *ring;
-    uint8_t *leaders; /* by shard: a node; 0: not known */
-    uint32_t leader_count;
+    uint8_t *leaders;                /* by shard: a node; 0: not known */
     size_t endpoints[NODES_MAX + 1]; /* by node; ROUTE_ANY: not known */
 };
 

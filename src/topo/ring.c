@@ -19,6 +19,7 @@
 struct ring {
     size_t n;
     uint32_t shards;
+    uint32_t vnodes;
     unsigned shift; /* the bits of a position from there on are the number of its arc */
     uint32_t *arcs; /* by arc: its first point, or ARC_IS_OF_SHARD and the shard; behind the points */
     struct ring_point points[];
@@ -83,6 +84,7 @@ struct ring *ring_new(const struct map *map)
     }
     r->n = 0;
     r->shards = map->shard_count - 1;
+    r->vnodes = map->vnodes;
     r->shift = shift;
     r->arcs = (uint32_t *)&r->points[n];
     for (uint32_t i = 1; i < map->shard_count; i++) {
@@ -100,6 +102,11 @@ struct ring *ring_new(const struct map *map)
 void ring_free(struct ring *r)
 {
     mem_free(r);
+}
+
+bool ring_is_of(const struct ring *r, const struct map *map)
+{
+    return r->shards == map->shard_count - 1 && r->vnodes == map->vnodes;
 }
 
 uint32_t ring_shards(const struct ring *r)

@@ -19,6 +19,9 @@ struct ring; /* opaque */
 struct ring *ring_new(const struct map *map);
 void ring_free(struct ring *r); /* NULL is fine */
 
+/* True: ring_new() of that map would give the same ring. */
+bool ring_is_of(const struct ring *r, const struct map *map);
+
 uint32_t ring_shards(const struct ring *r); /* how many there are */
 
 /* The shard that owns key. Cannot fail. */

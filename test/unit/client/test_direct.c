@@ -575,6 +575,22 @@ START_TEST(a_newer_map_is_asked_for_but_not_all_the_time)
 }
 END_TEST
 
+START_TEST(after_a_failover_it_asks_where_the_nodes_are_but_not_for_the_same_map)
+{
+    struct town t;
+    town_init(&t, TOWN_NODES, 3);
+    town_settle(&t);
+    t.rig.now_ms += CLIENT_MAP_MS;
+    for (uint32_t shard = 1; shard <= TOWN_SHARDS; shard++) {
+        t.leader[shard] = t.leader[shard] % TOWN_NODES + 1;
+        town_put(&t, shard);
+    }
+    ck_assert_uint_eq(t.members, 2);
+    ck_assert_uint_eq(t.rings, 1);
+    town_fini(&t);
+}
+END_TEST
+
 START_TEST(reads_that_any_replica_may_answer_stay_at_home_if_it_has_one)
 {
     for (uint32_t replicas = 1; replicas <= 3; replicas += 2) {
@@ -721,6 +737,7 @@ Suite *direct_suite(void)
     tcase_add_test(t, there_is_a_connection_for_each_of_the_most_endpoints);
     tcase_add_test(t, when_home_breaks_a_connection_that_stands_is_home);
     tcase_add_test(t, a_newer_map_is_asked_for_but_not_all_the_time);
+    tcase_add_test(t, after_a_failover_it_asks_where_the_nodes_are_but_not_for_the_same_map);
     tcase_add_test(t, reads_that_any_replica_may_answer_stay_at_home_if_it_has_one);
     tcase_add_test(t, a_map_that_makes_no_sense_changes_nothing);
     tcase_add_test(t, without_memory_for_the_map_home_is_asked);
