@@ -203,10 +203,9 @@ void gather_start(struct router_call *call, uint32_t n, uint32_t keys, const str
     if (g != NULL) {
         *g = (struct gather){
             .call = call, .bulkhead = bulkhead_of(call), .rules = rules, .ctx = ctx, .n = n, .keys = keys};
-        if (!op_is_write(call->request.op) && token_decode(call->request.token, &g->brought) != DKV_OK) {
-            ensure(g->brought.n == 0); /* no memory: the parts get all of it */
+        if (op_is_write(call->request.op) || token_decode(call->request.token, &g->brought) == DKV_OK) {
+            gather_widen(g, GATHER_PARTS);
         }
-        gather_widen(g, GATHER_PARTS);
     }
     if (g == NULL || g->asked == 0) {
         gather_free(g);
