@@ -31,8 +31,7 @@
 
 #define CHAOS_TURN_MS    10u
 #define CHAOS_ALIVE_US   30000000u /* for every shard to take writes again after all was healed */
-#define CHAOS_EQUAL_US   30000000u /* for replicas to be compared after the last write, */
-#define CHAOS_SHARD_US   125000u /* and more for each shard: a node begins eight in its --drift-check of 1s */
+#define CHAOS_EQUAL_US   30000000u /* after the last write, for the replicas of one more shard to be compared */
 #define CHAOS_OTHERS_US  10000000u /* the same of a cluster that may do so every five minutes */
 #define CHAOS_LOOK_US    100000u   /* from one look at the states to the next */
 #define CHAOS_BEHIND_US  250000u   /* a replica keeps up if it has what was committed so long ago, */
@@ -371,34 +370,43 @@ static enum chaos_states chaos_look_at_shard(const struct chaos *c, const struct
     return v->undecided ? STATES_DIFFER : states;
 }
 
-static enum chaos_states chaos_look_at_states(const struct chaos *c)
+/* *equal: of how many shards the replicas are known to be. */
+static enum chaos_states chaos_look_at_states(const struct chaos *c, uint32_t *equal)
 {
     struct buf keep = {0};
     struct shard_view v;
     struct status_view s = {0};
     bool good = chaos_ask_status(c, &s, &keep);
     enum chaos_states states = good ? STATES_EQUAL : STATES_UNKNOWN;
+    *equal = 0;
     for (uint32_t i = 0; good && i < s.count && states != STATES_DIFFER; i++) {
         enum chaos_states one = status_view_at(&s, i, &v) ? chaos_look_at_shard(c, &v) : STATES_UNKNOWN;
         states = one != STATES_EQUAL ? one : states;
+        *equal += one == STATES_EQUAL;
     }
     status_view_fini(&s);
     buf_fini(&keep);
     return states;
 }
 
-/* Nodes compare their states now and then; we wait for the next time. */
+/* Nodes compare their states now and then, shard by shard; we wait as long as that gets on. */
 static void course_compare(struct course *o)
 {
     struct chaos *c = o->chaos;
-    uint64_t all_us = CHAOS_EQUAL_US + (uint64_t)load_shards(c->load) * CHAOS_SHARD_US;
-    uint64_t wait_us = chaos_needs_all(c) ? all_us : CHAOS_OTHERS_US;
+    uint64_t wait_us = chaos_needs_all(c) ? CHAOS_EQUAL_US : CHAOS_OTHERS_US;
     uint64_t end = session_now_us() + wait_us;
-    chaos_say(c, "waiting up to %" PRIu64 " s for the replicas to compare their states", wait_us / 1000000);
+    uint32_t most = 0;
+    chaos_say(c, "waiting up to %" PRIu64 " s for the replicas of each next shard to compare their states",
+              wait_us / 1000000);
     c->states = STATES_UNKNOWN;
     while (c->states == STATES_UNKNOWN && session_now_us() < end) {
         uint64_t next = session_now_us() + CHAOS_LOOK_US;
-        c->states = chaos_look_at_states(c);
+        uint32_t equal;
+        c->states = chaos_look_at_states(c, &equal);
+        if (equal > most) {
+            most = equal;
+            end = session_now_us() + wait_us;
+        }
         if (c->states == STATES_UNKNOWN) {
             course_wait(o, next);
         }

@@ -6,6 +6,7 @@ integration_tests = \
 	test/integration/bench.sh \
 	test/integration/check.sh \
 	test/integration/chaos-can-fail.sh \
+	test/integration/chaos-many-shards.sh \
 	test/integration/chaos.sh \
 	test/integration/clock-jump.sh \
 	test/integration/cluster-health.sh \
