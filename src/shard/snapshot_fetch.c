@@ -1,7 +1,8 @@
 /* snapshot_fetch.c - receiving a snapshot that a leader offers.
  *
  * Happy path, in steps:
- *   1. fetch_offered     the replica needs it: a job makes a temporary file
+ *   1. fetch_offered     the replica needs it: the offer waits for those that came before it; then a job
+ *                        makes a temporary file (fetch_next)
  *   2. fetch_ask         the node that offered it is asked for the piece behind what is there
  *   3. fetch_piece       a job appends it; at its end 2 again, no faster than the pace allows
  *   4. fetch_load_work   all is there and has the hash that was offered: a job publishes the file, reads it
@@ -11,7 +12,7 @@
  *   6. fetch_durable     the mark is on disk: the journal lets go of the log before, the older file is
  *                        removed
  *
- * What can go wrong: (2) no answer, or the link is down: asked again every second, at the same offset, of
+ * What can go wrong: (1) by then it is not needed, or its node is down: passed over; (2) no answer, or the link is down: asked again every second, at the same offset, of
  * whoever offers the very same file last, and given up after SNAPSHOT_FETCH_STALL_MS; the answer is only
  * slow: the question keeps its number, and is not answered twice (fetch_renumber); the file is gone there:
  * given up, the next offer begins anew; (3) the disk fails or is full: given up, and tried again after a
@@ -54,11 +55,11 @@ static struct fetch *fetch_of(struct snapshot_job *j)
     return CONTAINER(j, struct fetch, job);
 }
 
-/* The leader's last words about the file. They were decoded before. */
-static struct message fetch_message(const struct fetch *f)
+/* A leader's words about a file. They were decoded before. */
+static struct message fetch_message(const struct buf *offer)
 {
     struct message m = {0};
-    dkv_err err = message_decode(buf_slice(&f->offer), &m, NULL, 0);
+    dkv_err err = message_decode(buf_slice(offer), &m, NULL, 0);
     ensure(err == DKV_OK);
     return m;
 }
@@ -76,7 +77,7 @@ static bool fetch_repairs(const struct snapshots *s, const struct replica *r, co
 
 static bool fetch_is_wanted(const struct fetch *f)
 {
-    struct message m = fetch_message(f);
+    struct message m = fetch_message(&f->offer);
     if (f->replica == NULL || f->repair) {
         return f->replica != NULL && fetch_repairs(f->job.owner, f->replica, &m);
     }
@@ -212,7 +213,7 @@ static void fetch_on_loaded(struct snapshot_job *j)
         fetch_mend(s);
         return;
     }
-    struct message m = fetch_message(f);
+    struct message m = fetch_message(&f->offer);
     if (!replica_install(f->replica, node_now(s->node), &m, &f->loaded.image, &f->batch)) {
         fetch_undo(s, DKV_OK, "not needed any more");
         return;
@@ -351,32 +352,6 @@ void fetch_unheard(struct snapshots *s, uint32_t node)
     }
 }
 
-void fetch_turn(struct snapshots *s, uint64_t now_ms)
-{
-    struct fetch *f = &s->fetch;
-    if (f->state == FETCH_WHOLE) {
-        fetch_whole(s);
-    } else if (f->state == FETCH_MENDING) {
-        fetch_mend(s);
-    } else if (f->state == FETCH_ASKING && now_ms >= f->ask_ms) {
-        if (now_ms - f->progress_ms >= SNAPSHOT_FETCH_STALL_MS) {
-            fetch_undo(s, DKV_OK, "nothing comes any more"); /* the next offer may be another node's */
-        } else if (fetch_is_wanted(f)) {
-            fetch_ask(s, now_ms);
-        } else {
-            fetch_undo(s, DKV_OK, "not needed any more");
-        }
-    }
-}
-
-uint64_t fetch_deadline(const struct fetch *f)
-{
-    if (f->state == FETCH_MENDING) {
-        return 0;
-    }
-    return f->state == FETCH_ASKING ? f->ask_ms : UINT64_MAX;
-}
-
 /* ---- offers ------------------------------------------------------------------------------------------- */
 
 static void fetch_create_work(struct job *job)
@@ -394,7 +369,7 @@ static void fetch_on_created(struct snapshot_job *j)
         return;
     }
     fetch_move(f, FETCH_ASKING);
-    f->ask_ms = 0;
+    f->ask_ms = f->not_before;
 }
 
 /* m can be read. */
@@ -423,6 +398,7 @@ static void fetch_begin(struct snapshots *s, struct replica *r, uint32_t from, c
         .term = m->term,
         .source = from,
         .began_ms = now_ms,
+        .not_before = f->not_before,
         .progress_ms = now_ms,
     };
     message_encode(m, &f->offer);
@@ -476,6 +452,38 @@ static bool fetch_gives_way(const struct fetch *f, uint32_t group, const struct 
     return f->id.group == group ? m->term > f->term : now_ms - f->progress_ms >= SNAPSHOT_FETCH_STALL_MS;
 }
 
+static void offer_drop(struct offer *o)
+{
+    list_remove(&o->link);
+    buf_fini(&o->message);
+}
+
+/* It takes the place of its group's last one. An offer comes again only with a heartbeat, which is far
+ * longer than it takes to fetch a small snapshot. */
+static void offer_keep(struct snapshots *s, struct offer *o, uint32_t from, const struct message *m)
+{
+    o->from = from;
+    buf_reset(&o->message);
+    message_encode(m, &o->message);
+    if (!buf_ok(&o->message)) {
+        offer_drop(o); /* the leader offers it again */
+    } else if (list_empty(&o->link)) {
+        list_push(&s->offered, &o->link);
+    }
+}
+
+/* Of the offer that has waited longest. */
+static void fetch_next(struct snapshots *s)
+{
+    struct offer *o = CONTAINER(s->offered.next, struct offer, link);
+    struct replica *r = node_replica(s->node, (uint32_t)(o - s->offers));
+    struct message m = fetch_message(&o->message);
+    if (node_is_up(s->node, o->from) && group_wants_snapshot(replica_group(r), &m)) {
+        fetch_begin(s, r, o->from, &m, false);
+    }
+    offer_drop(o);
+}
+
 void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m,
                    uint64_t now_ms)
 {
@@ -485,13 +493,14 @@ void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const 
         peers_note_bad_frame(s->node->peers, from, "snapshot");
         return;
     }
-    if (f->state == FETCH_IDLE) {
-        if (!snapshots_are_paused(s, now_ms)) {
-            fetch_begin(s, r, from, m, false);
-        }
+    uint32_t group = replica_shard(r);
+    if (!fetch_has(f, group)) {
+        offer_keep(s, &s->offers[group], from, m);
     } else if (f->replica == r && !f->repair && fetch_is_same(f, m, &words)) {
         fetch_renew(s, from, m);
-    } else if (fetch_gives_way(f, replica_shard(r), m, now_ms)) {
+        return;
+    }
+    if (fetch_gives_way(f, group, m, now_ms)) {
         fetch_undo(s, DKV_OK, "another one is offered");
     }
 }
@@ -511,11 +520,47 @@ void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const s
     }
 }
 
+/* ---- turns -------------------------------------------------------------------------------------------- */
+
+void fetch_turn(struct snapshots *s, uint64_t now_ms)
+{
+    struct fetch *f = &s->fetch;
+    if (f->state == FETCH_WHOLE) {
+        fetch_whole(s);
+    } else if (f->state == FETCH_MENDING) {
+        fetch_mend(s);
+    } else if (f->state == FETCH_ASKING && now_ms >= f->ask_ms) {
+        if (now_ms - f->progress_ms >= SNAPSHOT_FETCH_STALL_MS) {
+            fetch_undo(s, DKV_OK, "nothing comes any more"); /* the next offer may be another node's */
+        } else if (fetch_is_wanted(f)) {
+            fetch_ask(s, now_ms);
+        } else {
+            fetch_undo(s, DKV_OK, "not needed any more");
+        }
+    }
+    while (f->state == FETCH_IDLE && !list_empty(&s->offered) && !snapshots_are_paused(s, now_ms)) {
+        fetch_next(s);
+    }
+}
+
+uint64_t fetch_deadline(const struct snapshots *s)
+{
+    const struct fetch *f = &s->fetch;
+    if (f->state == FETCH_IDLE && !list_empty(&s->offered)) {
+        return s->retry_ms == 0 ? 0 : s->retry_at_ms;
+    }
+    if (f->state == FETCH_MENDING) {
+        return 0;
+    }
+    return f->state == FETCH_ASKING ? f->ask_ms : UINT64_MAX;
+}
+
 /* ---- the end ------------------------------------------------------------------------------------------ */
 
 void fetch_forget(struct snapshots *s, struct replica *r)
 {
     struct fetch *f = &s->fetch;
+    offer_drop(&s->offers[replica_shard(r)]);
     if (f->replica != r) {
         return;
     }

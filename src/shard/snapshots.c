@@ -289,7 +289,9 @@ struct snapshots *snapshots_new(struct node *n)
     s->marked = mem_zalloc(s->groups, sizeof *s->marked);
     s->asked = mem_zalloc(s->groups, sizeof *s->asked);
     s->suspicions = mem_zalloc(s->groups, sizeof *s->suspicions);
-    if (s->marked == NULL || s->asked == NULL || s->suspicions == NULL) {
+    s->offers = mem_zalloc(s->groups, sizeof *s->offers);
+    list_init(&s->offered);
+    if (s->marked == NULL || s->asked == NULL || s->suspicions == NULL || s->offers == NULL) {
         snapshots_free(s);
         return NULL;
     }
@@ -723,7 +725,7 @@ void snapshots_turn(struct snapshots *s, uint64_t now_ms)
 
 uint64_t snapshots_deadline(const struct snapshots *s)
 {
-    uint64_t at = deadline_earlier(fetch_deadline(&s->fetch), serve_deadline(s));
+    uint64_t at = deadline_earlier(fetch_deadline(s), serve_deadline(s));
     at = deadline_earlier(at, take_deadline(s));
     return s->asked_n > 0 && take_is_idle(s) ? deadline_earlier(at, s->look_ms) : at;
 }
@@ -776,6 +778,7 @@ void snapshots_free(struct snapshots *s)
         mem_free(s->marked);
         mem_free(s->asked);
         mem_free(s->suspicions);
+        mem_free(s->offers);
         mem_free(s->found);
         mem_free(s);
     }

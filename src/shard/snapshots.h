@@ -11,10 +11,11 @@
  * groups go on. The file being fetched from is kept open until nobody has asked for a while, though a newer
  * one may replace it. In the same way a backup gets the pieces, which clients ask for one by one.
  *
- * Receiving (snapshot_fetch.c): one at a time. Pieces go to a temporary file; when all are there it is
- * published, read back, checked and made into a state, all by jobs; only then the group hears of it
- * (replica_install), and on its INSTALL effect the replica takes the state over. What is not wanted any more
- * by then is dropped.
+ * Receiving (snapshot_fetch.c): one at a time, in the order in which the groups' offers came. Pieces go to a
+ * temporary file; when all are there it is published, read back, checked and made into a state, all by jobs;
+ * only then the group hears of it (replica_install), and on its INSTALL effect the replica takes the state
+ * over. What is not wanted any more by then is dropped. A state in doubt is rebuilt when no offer waits: its
+ * replica still counts for the quorum, and those that are behind do not.
  *
  * Reading back (snapshot_scrub.c): on request, the file of a group that has nothing new.
  *

@@ -135,6 +135,13 @@ struct fetch {
     uint64_t mended;      /* what the replica had applied at the last turn of mending; 0: there was none */
 };
 
+/* The last one to a group's replica, while it waits to be fetched. */
+struct offer {
+    struct link link;
+    uint32_t from;      /* node */
+    struct buf message; /* MESSAGE_SNAPSHOT, encoded */
+};
+
 /* Of that group, and not at its end. */
 bool fetch_has(const struct fetch *f, uint32_t group);
 void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m,
@@ -145,7 +152,7 @@ void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const s
 void fetch_piece(struct snapshots *s, uint32_t from, const struct snapshot_piece *p, uint64_t now_ms);
 void fetch_unheard(struct snapshots *s, uint32_t node); /* what that node sent may be lost */
 void fetch_turn(struct snapshots *s, uint64_t now_ms);
-uint64_t fetch_deadline(const struct fetch *f);
+uint64_t fetch_deadline(const struct snapshots *s);
 void fetch_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms);
 void fetch_forget(struct snapshots *s, struct replica *r);
 void fetch_end(struct snapshots *s); /* no job is on its way: drop what is left */
@@ -208,7 +215,9 @@ struct snapshots {
     uint32_t asked_n;
     struct snapfile_id *found; /* the files that were there at the start */
     size_t found_n;
-    struct take *takes; /* newest first */
+    struct take *takes;   /* newest first */
+    struct offer *offers; /* by group */
+    struct link offered;  /* those that wait, the oldest first */
     struct fetch fetch;
     uint64_t question; /* number of the one for the next piece; begins elsewhere at each start */
     struct scrub scrub;

@@ -1,6 +1,6 @@
 /* test_follower.c - what the node of a follower lets through to its group, in virtual time. */
 #include "shard/node_internal.h"
-#include "shard/snapshots.h"
+#include "shard/snapshots_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 #include "wal/journal.h"
@@ -62,29 +62,77 @@ START_TEST(a_follower_takes_entries_up_to_twice_the_backlog_and_then_those_of_qu
 }
 END_TEST
 
+/* The follower hears from that node, as from the shard's leader, of a snapshot so far ahead of its log. */
+static void offer(uint32_t shard, uint32_t from, uint64_t ahead)
+{
+    struct node *node = world->hosts[follower].node;
+    struct replica *r = replica_at(follower, shard);
+    const struct group_status *s = replica_status(r);
+    struct message m = {
+        .kind = MESSAGE_SNAPSHOT, .group = shard, .from = s->leader, .to = replica_self(r), .term = s->term};
+    struct members members;
+    struct buf encoded = {0};
+    uint8_t words[SNAPSHOT_WORDS_BYTES];
+    ck_assert(group_members(replica_group(r), &members, &m.snapshot.conf_index));
+    members_encode(&members, &encoded);
+    snapshot_words_encode(&(struct snapshot_words){.bytes = 100, .hash = 1}, words);
+    m.snapshot.members = buf_slice(&encoded);
+    m.snapshot.file = slice_of(words, sizeof words);
+    m.snapshot.last_index = s->last + ahead;
+    m.snapshot.last_term = s->term;
+    snapshots_offered(node->snapshots, r, from, &m, node_now(node));
+    buf_fini(&encoded);
+}
+
 /* A leader that waits for the answer to its offer sends no entries. */
 START_TEST(the_offer_of_a_snapshot_that_is_not_needed_is_answered)
 {
     ck_assert(takes_a_put(BUSY));
     const uint32_t leader = world_leader(world, BUSY);
     struct node *node = world->hosts[follower].node;
-    struct replica *r = replica_at(follower, BUSY);
-    const struct group_status *s = replica_status(r);
-    struct message m = {
-        .kind = MESSAGE_SNAPSHOT, .group = BUSY, .from = s->leader, .to = replica_self(r), .term = s->term};
-    struct members members;
-    struct buf encoded = {0};
-    ck_assert(group_members(replica_group(r), &members, &m.snapshot.conf_index));
-    members_encode(&members, &encoded);
-    m.snapshot.members = buf_slice(&encoded);
-    m.snapshot.last_index = s->last;
-    m.snapshot.last_term = s->term;
     node_turn(node);
     const uint64_t before = net_sim_frames(world->net, follower, leader, FRAME_RAFT);
-    snapshots_offered(node->snapshots, r, leader, &m, node_now(node));
+    offer(BUSY, leader, 0);
     node_turn(node);
     ck_assert_uint_eq(net_sim_frames(world->net, follower, leader, FRAME_RAFT), before + 1);
-    buf_fini(&encoded);
+}
+END_TEST
+
+/* It would hold up all others until it is given up. */
+START_TEST(the_offer_of_a_node_that_is_down_by_its_turn_is_passed_over)
+{
+    struct node *node = world->hosts[follower].node;
+    const uint32_t down = world_leader(world, BUSY);
+    world_kill(world, down, false);
+    pass_ms(world, 10000);
+    offer(BUSY, down, 10);
+    offer(QUIET, 1 + 2 + 3 - follower - down, 10);
+    node_turn(node);
+    ck_assert(fetch_has(&node->snapshots->fetch, QUIET));
+}
+END_TEST
+
+START_TEST(snapshots_of_many_shards_are_fetched_without_a_pause_between_them)
+{
+    enum { SHARDS = 48 };
+    struct world *w = unstarted(3, SHARDS);
+    w->trailing_entries = 1;
+    net_sim_calm(started(w)->net);
+    world_kill(w, 3, false);
+    pass_ms(w, 5000);
+    put_noise(w, 1, 20 * SHARDS, 16);
+    node_snapshot_all(w->hosts[1].node);
+    node_snapshot_all(w->hosts[2].node);
+    pass_ms(w, 10000);
+    world_start(w, 3);
+    const struct snapshots *s = w->hosts[3].node->snapshots;
+    unsigned idle_ms = 0;
+    for (uint64_t end = w->now_ms + 60000; s->stats.installed < SHARDS; pass_ms(w, 1)) {
+        ck_assert_uint_lt(w->now_ms, end);
+        idle_ms += s->stats.installed > 0 && s->fetch.state == FETCH_IDLE;
+    }
+    ck_assert_uint_le(idle_ms, w->heartbeat_ms);
+    world_free(w);
 }
 END_TEST
 
@@ -96,6 +144,11 @@ Suite *follower_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_test(t, a_follower_takes_entries_up_to_twice_the_backlog_and_then_those_of_quiet_shards);
     tcase_add_test(t, the_offer_of_a_snapshot_that_is_not_needed_is_answered);
+    tcase_add_test(t, the_offer_of_a_node_that_is_down_by_its_turn_is_passed_over);
+    suite_add_tcase(s, t);
+    t = tcase_create("many");
+    tcase_set_timeout(t, 60);
+    tcase_add_test(t, snapshots_of_many_shards_are_fetched_without_a_pause_between_them);
     suite_add_tcase(s, t);
     return s;
 }
