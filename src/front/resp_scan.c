@@ -75,6 +75,14 @@ static bool scan_find_place(struct resp_ask *a, const struct resp_out *out)
     return true;
 }
 
+/* COUNT is a hint, as in Redis. Each page asks every shard, so of many it has at least a key for each. */
+static uint32_t scan_limit(const struct door *d, int64_t count)
+{
+    int64_t shards = node_map(router_node(d->router))->shard_count - 1;
+    int64_t limit = shards > SCAN_KEYS_USUAL && shards > count ? shards : count;
+    return limit < SCAN_KEYS_MAX ? (uint32_t)limit : SCAN_KEYS_MAX;
+}
+
 bool resp_scan_ask(struct resp_ask *a, const struct resp_out *out)
 {
     struct scan_terms terms;
@@ -90,7 +98,7 @@ bool resp_scan_ask(struct resp_ask *a, const struct resp_out *out)
         .op = OP_SCAN,
         .key = slice_of(prefix.data, prefix.len < KEY_BYTES_MAX ? prefix.len : KEY_BYTES_MAX),
         .from = buf_slice(&a->ask.body),
-        .limit = terms.count < SCAN_KEYS_MAX ? (uint32_t)terms.count : SCAN_KEYS_MAX,
+        .limit = scan_limit(a->ask.conn->door, terms.count),
         .keys_only = true,
     };
     return true;

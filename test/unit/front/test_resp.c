@@ -540,6 +540,17 @@ START_TEST(a_scan_sees_every_key_once_while_others_come_and_go)
 }
 END_TEST
 
+START_TEST(a_page_of_many_shards_has_a_key_for_each)
+{
+    teardown();
+    hall_open(&hall, running(1, _i == 0 ? 8 : 32), 1);
+    guest_call(&guest, &hall);
+    put_noise(hall.world, 1, 100, 8);
+    const char *page = ASK("SCAN 0 COUNT 2");
+    ck_assert_msg(strstr(page, _i == 0 ? " *2 $" : " *32 $") != NULL, "%s", page);
+}
+END_TEST
+
 /* ---- a cluster in trouble ----------------------------------------------------------------------------- */
 
 START_TEST(without_a_quorum_writes_are_refused_and_readonly_goes_on)
@@ -750,6 +761,7 @@ Suite *resp_suite(void)
     tcase_add_test(t, a_connection_says_how_old_and_how_idle_it_is);
     tcase_add_loop_test(t, whatever_is_asked_is_answered_once, 0, 6);
     tcase_add_test(t, a_scan_sees_every_key_once_while_others_come_and_go);
+    tcase_add_loop_test(t, a_page_of_many_shards_has_a_key_for_each, 0, 2);
     tcase_add_test(t, without_a_quorum_writes_are_refused_and_readonly_goes_on);
     tcase_add_test(t, keys_are_not_counted_without_a_leader_that_is_frozen);
     tcase_add_test(t, keys_are_counted_once_a_dead_leader_is_replaced);
