@@ -226,6 +226,6 @@ void drift_on_offer(struct drifts *all, uint32_t from, struct slice body)
     struct drift *d = drift_of(all, m.group);
     struct replica *r = d == NULL ? NULL : drift_replica(d);
     if (r != NULL && node_hosts(n, from, m.group, m.from) && m.to == replica_self(r)) {
-        fetch_repair(n->snapshots, r, from, &m, node_now(n));
+        fetch_repair(n->snapshots, r, from, &m);
     }
 }

@@ -12,14 +12,14 @@
  *   6. fetch_durable     the mark is on disk: the journal lets go of the log before, the older file is
  *                        removed
  *
- * What can go wrong: (1) by then it is not needed, or its node is down: passed over; (2) no answer, or the link is down: asked again every second, at the same offset, of
- * whoever offers the very same file last, and given up after SNAPSHOT_FETCH_STALL_MS; the answer is only
- * slow: the question keeps its number, and is not answered twice (fetch_renumber); the file is gone there:
- * given up, the next offer begins anew; (3) the disk fails or is full: given up, and tried again after a
- * pause; (4) the hash or the content is not what it has to be: thrown away, counted and fetched anew; (any)
- * the leader changed and offers another file, or the replica got on without it: given up; (4 to 6) the
- * process ends before the mark is durable: the next start removes the file, because no mark names it, and
- * goes on from the former mark, whose file goes only in 6.
+ * What can go wrong: (1) by then it is not needed, or its node is down: passed over; (2) no answer, or the
+ * link is down: asked again every second, at the same offset, of whoever offers the very same file last, and
+ * given up after SNAPSHOT_FETCH_STALL_MS; the answer is only slow: the question keeps its number, and is not
+ * answered twice (fetch_renumber); the file is gone there: given up, the next offer begins anew; (3) the disk
+ * fails or is full: given up, and tried again after a pause; (4) the hash or the content is not what it has
+ * to be: thrown away, counted and fetched anew; (any) the leader changed and offers another file, or the
+ * replica got on without it: given up; (4 to 6) the process ends before the mark is durable: the next start
+ * removes the file, because no mark names it, and goes on from the former mark, whose file goes only in 6.
  *
  * A replica whose state is in doubt (drift.h) fetches one that reaches less far than its log. The group does
  * not hear of that: instead of 5 the entries behind it are applied to what was built, some in each turn,
@@ -460,9 +460,12 @@ static void offer_drop(struct offer *o)
 
 /* It takes the place of its group's last one. An offer comes again only with a heartbeat, which is far
  * longer than it takes to fetch a small snapshot. */
-static void offer_keep(struct snapshots *s, struct offer *o, uint32_t from, const struct message *m)
+static void offer_keep(struct snapshots *s, uint32_t group, uint32_t from, const struct message *m,
+                       bool repair)
 {
+    struct offer *o = &s->offers[group];
     o->from = from;
+    o->repair = repair;
     buf_reset(&o->message);
     message_encode(m, &o->message);
     if (!buf_ok(&o->message)) {
@@ -478,8 +481,9 @@ static void fetch_next(struct snapshots *s)
     struct offer *o = CONTAINER(s->offered.next, struct offer, link);
     struct replica *r = node_replica(s->node, (uint32_t)(o - s->offers));
     struct message m = fetch_message(&o->message);
-    if (node_is_up(s->node, o->from) && group_wants_snapshot(replica_group(r), &m)) {
-        fetch_begin(s, r, o->from, &m, false);
+    bool is_wanted = o->repair ? fetch_repairs(s, r, &m) : group_wants_snapshot(replica_group(r), &m);
+    if (is_wanted && node_is_up(s->node, o->from)) {
+        fetch_begin(s, r, o->from, &m, o->repair);
     }
     offer_drop(o);
 }
@@ -495,7 +499,7 @@ void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const 
     }
     uint32_t group = replica_shard(r);
     if (!fetch_has(f, group)) {
-        offer_keep(s, &s->offers[group], from, m);
+        offer_keep(s, group, from, m, false);
     } else if (f->replica == r && !f->repair && fetch_is_same(f, m, &words)) {
         fetch_renew(s, from, m);
         return;
@@ -505,17 +509,16 @@ void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const 
     }
 }
 
-void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m,
-                  uint64_t now_ms)
+void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m)
 {
     struct fetch *f = &s->fetch;
     struct snapshot_words words;
     if (s->closing || snapshot_words_decode(m->snapshot.file, &words) != DKV_OK || !fetch_repairs(s, r, m)) {
         return;
     }
-    if (f->state == FETCH_IDLE && !snapshots_are_paused(s, now_ms)) {
-        fetch_begin(s, r, from, m, true);
-    } else if (f->state != FETCH_IDLE && f->replica == r && f->repair && fetch_is_same(f, m, &words)) {
+    if (!fetch_has(f, replica_shard(r))) {
+        offer_keep(s, replica_shard(r), from, m, true);
+    } else if (f->replica == r && f->repair && fetch_is_same(f, m, &words)) {
         fetch_renew(s, from, m);
     }
 }

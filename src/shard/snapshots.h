@@ -14,8 +14,7 @@
  * Receiving (snapshot_fetch.c): one at a time, in the order in which the groups' offers came. Pieces go to a
  * temporary file; when all are there it is published, read back, checked and made into a state, all by jobs;
  * only then the group hears of it (replica_install), and on its INSTALL effect the replica takes the state
- * over. What is not wanted any more by then is dropped. A state in doubt is rebuilt when no offer waits: its
- * replica still counts for the quorum, and those that are behind do not.
+ * over. What is not wanted any more by then is dropped.
  *
  * Reading back (snapshot_scrub.c): on request, the file of a group that has nothing new.
  *
@@ -114,7 +113,7 @@ struct snapshots_stats {
     uint64_t served;             /* pieces given */
     uint64_t written;            /* bytes of those taken, also of attempts that failed */
     struct durations taking;     /* of those taken, from the view to the durable mark */
-    struct durations installing; /* of those installed, from the offer to the durable mark */
+    struct durations installing; /* of those installed, from their turn to the durable mark */
 };
 const struct snapshots_stats *snapshots_stats(const struct snapshots *s);
 

@@ -139,6 +139,7 @@ struct fetch {
 struct offer {
     struct link link;
     uint32_t from;      /* node */
+    bool repair;        /* it was asked for, to replace a state in doubt */
     struct buf message; /* MESSAGE_SNAPSHOT, encoded */
 };
 
@@ -147,8 +148,7 @@ bool fetch_has(const struct fetch *f, uint32_t group);
 void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m,
                    uint64_t now_ms);
 /* The same, of a node that was asked by a replica whose state is in doubt. */
-void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m,
-                  uint64_t now_ms);
+void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m);
 void fetch_piece(struct snapshots *s, uint32_t from, const struct snapshot_piece *p, uint64_t now_ms);
 void fetch_unheard(struct snapshots *s, uint32_t node); /* what that node sent may be lost */
 void fetch_turn(struct snapshots *s, uint64_t now_ms);

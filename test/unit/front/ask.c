@@ -3,6 +3,9 @@
 
 #include "lib/asserts.h"
 #include "proto/pack.h"
+#include "shard/node_internal.h"
+#include "shard/snapshot_wire.h"
+#include "shard/snapshots.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -177,4 +180,25 @@ const char *key_in(const struct world *w, uint32_t shard, char key[16])
 struct slice asked_token(const struct asked *a)
 {
     return slice_of(a->token, a->token_len);
+}
+
+void offer_snapshot(struct world *w, uint32_t to, uint32_t shard, uint32_t from, uint64_t ahead)
+{
+    struct node *node = w->hosts[to].node;
+    struct replica *r = node_replica(node, shard);
+    const struct group_status *s = replica_status(r);
+    struct message m = {
+        .kind = MESSAGE_SNAPSHOT, .group = shard, .from = s->leader, .to = replica_self(r), .term = s->term};
+    struct members members;
+    struct buf encoded = {0};
+    uint8_t words[SNAPSHOT_WORDS_BYTES];
+    ck_assert(group_members(replica_group(r), &members, &m.snapshot.conf_index));
+    members_encode(&members, &encoded);
+    snapshot_words_encode(&(struct snapshot_words){.bytes = 100, .hash = 1}, words);
+    m.snapshot.members = buf_slice(&encoded);
+    m.snapshot.file = slice_of(words, sizeof words);
+    m.snapshot.last_index = s->last + ahead;
+    m.snapshot.last_term = s->term;
+    snapshots_offered(node->snapshots, r, from, &m, node_now(node));
+    buf_fini(&encoded);
 }

@@ -47,6 +47,10 @@ void pass_ms(struct world *w, uint64_t ms);
 void cut_link(struct world *w, uint32_t a, uint32_t b, bool is_cut);
 void cut_off(struct world *w, uint32_t node, bool is_cut);
 
+/* A node hears from another, as from the shard's leader, of a snapshot so far ahead of its log. There is no
+ * such file. */
+void offer_snapshot(struct world *w, uint32_t to, uint32_t shard, uint32_t from, uint64_t ahead);
+
 /* The last entry in the log of that key's shard, as node 1 hears it. */
 uint64_t index_of(struct world *w, const char *key);
 

@@ -122,6 +122,24 @@ START_TEST(a_node_in_doubt_passes_every_read_on)
 }
 END_TEST
 
+START_TEST(a_repair_has_its_turn_while_snapshots_of_other_shards_are_offered_without_end)
+{
+    world_free(world);
+    begin(MANY);
+    const uint32_t node = some_follower();
+    struct replica *r = world_replica(world, node, SHARD);
+    drift_doubt(drift_of(world->hosts[node].node->drifts, SHARD), r, replica_status(r)->applied);
+    for (uint64_t end = world->now_ms + 10000; in_doubt(node); pass_ms(world, 1)) {
+        ck_assert_uint_lt(world->now_ms, end);
+        for (uint32_t shard = SHARD + 1; shard <= MANY; shard++) {
+            if (world_leader(world, shard) != node) {
+                offer_snapshot(world, node, shard, node % 3 + 1, 1000);
+            }
+        }
+    }
+}
+END_TEST
+
 START_TEST(a_read_passed_to_a_node_in_doubt_comes_back)
 {
     struct asked a;
@@ -604,6 +622,7 @@ Suite *drift_suite(void)
     tcase_set_timeout(t, 120);
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, a_node_in_doubt_passes_every_read_on);
+    tcase_add_test(t, a_repair_has_its_turn_while_snapshots_of_other_shards_are_offered_without_end);
     tcase_add_test(t, a_read_passed_to_a_node_in_doubt_comes_back);
     tcase_add_test(t, a_leader_in_doubt_hands_over_before_it_answers_anything);
     tcase_add_test(t, a_watcher_at_a_node_in_doubt_hears_of_the_next_change_all_the_same);

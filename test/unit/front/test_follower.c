@@ -62,28 +62,6 @@ START_TEST(a_follower_takes_entries_up_to_twice_the_backlog_and_then_those_of_qu
 }
 END_TEST
 
-/* The follower hears from that node, as from the shard's leader, of a snapshot so far ahead of its log. */
-static void offer(uint32_t shard, uint32_t from, uint64_t ahead)
-{
-    struct node *node = world->hosts[follower].node;
-    struct replica *r = replica_at(follower, shard);
-    const struct group_status *s = replica_status(r);
-    struct message m = {
-        .kind = MESSAGE_SNAPSHOT, .group = shard, .from = s->leader, .to = replica_self(r), .term = s->term};
-    struct members members;
-    struct buf encoded = {0};
-    uint8_t words[SNAPSHOT_WORDS_BYTES];
-    ck_assert(group_members(replica_group(r), &members, &m.snapshot.conf_index));
-    members_encode(&members, &encoded);
-    snapshot_words_encode(&(struct snapshot_words){.bytes = 100, .hash = 1}, words);
-    m.snapshot.members = buf_slice(&encoded);
-    m.snapshot.file = slice_of(words, sizeof words);
-    m.snapshot.last_index = s->last + ahead;
-    m.snapshot.last_term = s->term;
-    snapshots_offered(node->snapshots, r, from, &m, node_now(node));
-    buf_fini(&encoded);
-}
-
 /* A leader that waits for the answer to its offer sends no entries. */
 START_TEST(the_offer_of_a_snapshot_that_is_not_needed_is_answered)
 {
@@ -92,7 +70,7 @@ START_TEST(the_offer_of_a_snapshot_that_is_not_needed_is_answered)
     struct node *node = world->hosts[follower].node;
     node_turn(node);
     const uint64_t before = net_sim_frames(world->net, follower, leader, FRAME_RAFT);
-    offer(BUSY, leader, 0);
+    offer_snapshot(world, follower, BUSY, leader, 0);
     node_turn(node);
     ck_assert_uint_eq(net_sim_frames(world->net, follower, leader, FRAME_RAFT), before + 1);
 }
@@ -105,8 +83,8 @@ START_TEST(the_offer_of_a_node_that_is_down_by_its_turn_is_passed_over)
     const uint32_t down = world_leader(world, BUSY);
     world_kill(world, down, false);
     pass_ms(world, 10000);
-    offer(BUSY, down, 10);
-    offer(QUIET, 1 + 2 + 3 - follower - down, 10);
+    offer_snapshot(world, follower, BUSY, down, 10);
+    offer_snapshot(world, follower, QUIET, 1 + 2 + 3 - follower - down, 10);
     node_turn(node);
     ck_assert(fetch_has(&node->snapshots->fetch, QUIET));
 }
