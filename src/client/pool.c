@@ -3,7 +3,7 @@
  * Home takes every call. A client that is to ask directly counts the answers that took a detour; after some
  * of them it asks for the map and for the nodes' addresses, two small requests like any other, and from then
  * on sends each call first to the node that leads its shard. Later detours make it ask for the addresses, as
- * a node may have moved, but for the map only if the answers are of another one.
+ * a node may have moved, but for the map only if the answers are of a newer one.
  *
  * What can go wrong: there is no connection there yet, or none can be had: home takes the call meanwhile; the
  * call comes to nothing there: it is repeated at home, unless the leader was only busy; the map or a leader
@@ -323,7 +323,7 @@ void pool_note_answer(struct client_core *core, const struct client_call *call, 
     uint64_t epoch = route_epoch(&core->route);
     bool outdated = epoch != 0 && rep->epoch > epoch;
     if ((outdated || core->detours >= CLIENT_DETOURS) && now_ms >= core->map_at_ms) {
-        core->wanted = epoch != 0 && rep->epoch == epoch ? OP_MEMBERS : OP_RING;
+        core->wanted = epoch == 0 || outdated ? OP_RING : OP_MEMBERS;
         core->detours = 0;
         core->map_at_ms = now_ms + CLIENT_MAP_MS;
     }
