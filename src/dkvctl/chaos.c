@@ -31,7 +31,7 @@
 
 #define CHAOS_TURN_MS    10u
 #define CHAOS_ALIVE_US   30000000u /* for every shard to take writes again after all was healed */
-#define CHAOS_EQUAL_US   30000000u /* after the last write, for the replicas of one more shard to be compared */
+#define CHAOS_EQUAL_US   30000000u /* for the replicas of one more shard to be compared after the load */
 #define CHAOS_OTHERS_US  10000000u /* the same of a cluster that may do so every five minutes */
 #define CHAOS_LOOK_US    100000u   /* from one look at the states to the next */
 #define CHAOS_BEHIND_US  250000u   /* a replica keeps up if it has what was committed so long ago, */
