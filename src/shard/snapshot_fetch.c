@@ -372,9 +372,8 @@ static void fetch_on_created(struct snapshot_job *j)
     f->ask_ms = f->not_before;
 }
 
-/* m can be read. */
-static void fetch_begin(struct snapshots *s, struct replica *r, uint32_t from, const struct message *m,
-                        bool repair)
+/* m: what o says. Takes its bytes over, unless there is no room. */
+static void fetch_begin(struct snapshots *s, struct replica *r, struct offer *o, const struct message *m)
 {
     struct fetch *f = &s->fetch;
     uint64_t now_ms = node_now(s->node);
@@ -392,22 +391,19 @@ static void fetch_begin(struct snapshots *s, struct replica *r, uint32_t from, c
     }
     *f = (struct fetch){
         .replica = r,
-        .repair = repair,
+        .repair = o->repair,
+        .offer = o->message,
         .id = {.group = replica_shard(r), .index = m->snapshot.last_index, .term = m->snapshot.last_term},
         .words = words,
         .term = m->term,
-        .source = from,
+        .source = o->from,
         .began_ms = now_ms,
         .not_before = f->not_before,
         .progress_ms = now_ms,
     };
-    message_encode(m, &f->offer);
-    if (!buf_ok(&f->offer)) {
-        buf_fini(&f->offer);
-        return; /* the leader offers it again */
-    }
+    o->message = (struct buf){0};
     log_info("event=snapshot_fetch shard=%u index=%llu bytes=%llu from=%u", f->id.group,
-             (unsigned long long)f->id.index, (unsigned long long)words.bytes, from);
+             (unsigned long long)f->id.index, (unsigned long long)words.bytes, f->source);
     take_cancel(s, f->id.group);
     fetch_renumber(s);
     fetch_move(f, FETCH_CREATING);
@@ -483,7 +479,7 @@ static void fetch_next(struct snapshots *s)
     struct message m = fetch_message(&o->message);
     bool is_wanted = o->repair ? fetch_repairs(s, r, &m) : group_wants_snapshot(replica_group(r), &m);
     if (is_wanted && node_is_up(s->node, o->from)) {
-        fetch_begin(s, r, o->from, &m, o->repair);
+        fetch_begin(s, r, o, &m);
     }
     offer_drop(o);
 }
@@ -541,7 +537,7 @@ void fetch_turn(struct snapshots *s, uint64_t now_ms)
             fetch_undo(s, DKV_OK, "not needed any more");
         }
     }
-    while (f->state == FETCH_IDLE && !list_empty(&s->offered) && !snapshots_are_paused(s, now_ms)) {
+    while (f->state == FETCH_IDLE && !list_empty(&s->offered) && now_ms >= snapshots_paused_until(s)) {
         fetch_next(s);
     }
 }
@@ -550,7 +546,7 @@ uint64_t fetch_deadline(const struct snapshots *s)
 {
     const struct fetch *f = &s->fetch;
     if (f->state == FETCH_IDLE && !list_empty(&s->offered)) {
-        return s->retry_ms == 0 ? 0 : s->retry_at_ms;
+        return snapshots_paused_until(s);
     }
     if (f->state == FETCH_MENDING) {
         return 0;

@@ -172,15 +172,15 @@ static uint64_t snapshots_next_pause(uint64_t ms)
     return ms < SNAPSHOT_RETRY_MS_MAX ? ms : SNAPSHOT_RETRY_MS_MAX;
 }
 
-bool snapshots_are_paused(const struct snapshots *s, uint64_t now_ms)
+uint64_t snapshots_paused_until(const struct snapshots *s)
 {
-    return s->retry_ms != 0 && now_ms < s->retry_at_ms;
+    return s->retry_ms == 0 ? 0 : s->retry_at_ms;
 }
 
 void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 {
     snapshots_end_reuse(s); /* it may be room that was missing */
-    if (snapshots_are_paused(s, now_ms)) {
+    if (now_ms < snapshots_paused_until(s)) {
         return;
     }
     s->retry_ms = snapshots_next_pause(s->retry_ms);

@@ -267,8 +267,8 @@ bool snapshots_are_urgent(const struct snapshots *s);
  * count as one. */
 void snapshots_pause(struct snapshots *s, uint64_t now_ms);
 
-/* Such a pause of the whole node is not over. */
-bool snapshots_are_paused(const struct snapshots *s, uint64_t now_ms);
+/* The end of such a pause of the whole node, in ms; 0: the last attempt did not fail. */
+uint64_t snapshots_paused_until(const struct snapshots *s);
 
 /* How many files of that group in a row could not be read, of which one that cannot be replaced counts again
  * and again; 0 when the last one was a while ago. */

@@ -90,6 +90,35 @@ START_TEST(the_offer_of_a_node_that_is_down_by_its_turn_is_passed_over)
 }
 END_TEST
 
+START_TEST(an_offer_that_the_log_overtakes_while_it_waits_is_passed_over)
+{
+    struct node *node = world->hosts[follower].node;
+    snapshots_pause(node->snapshots, node_now(node));
+    offer_snapshot(world, follower, BUSY, world_leader(world, BUSY), 1);
+    offer_snapshot(world, follower, QUIET, world_leader(world, QUIET), 10);
+    ck_assert_uint_eq(fetch_deadline(node->snapshots), node_now(node) + SNAPSHOT_RETRY_MS);
+    ck_assert(takes_a_put(BUSY));
+    ck_assert_int_eq(node->snapshots->fetch.state, FETCH_IDLE);
+    snapshots_have_room(node->snapshots);
+    node_turn(node);
+    ck_assert(fetch_has(&node->snapshots->fetch, QUIET));
+}
+END_TEST
+
+/* Or snapshots of one piece each would come at no pace at all. */
+START_TEST(the_wait_behind_the_last_piece_of_a_snapshot_holds_for_the_next_one)
+{
+    const uint32_t leader = world_leader(world, BUSY);
+    struct node *node = world->hosts[follower].node;
+    node->snapshots->fetch.not_before = node_now(node) + 100;
+    offer_snapshot(world, follower, BUSY, leader, 10);
+    pass_ms(world, 90);
+    ck_assert_uint_eq(net_sim_frames(world->net, follower, leader, FRAME_FETCH), 0);
+    pass_ms(world, 20);
+    ck_assert_uint_eq(net_sim_frames(world->net, follower, leader, FRAME_FETCH), 1);
+}
+END_TEST
+
 START_TEST(snapshots_of_many_shards_are_fetched_without_a_pause_between_them)
 {
     enum { SHARDS = 48 };
@@ -123,6 +152,8 @@ Suite *follower_suite(void)
     tcase_add_test(t, a_follower_takes_entries_up_to_twice_the_backlog_and_then_those_of_quiet_shards);
     tcase_add_test(t, the_offer_of_a_snapshot_that_is_not_needed_is_answered);
     tcase_add_test(t, the_offer_of_a_node_that_is_down_by_its_turn_is_passed_over);
+    tcase_add_test(t, an_offer_that_the_log_overtakes_while_it_waits_is_passed_over);
+    tcase_add_test(t, the_wait_behind_the_last_piece_of_a_snapshot_holds_for_the_next_one);
     suite_add_tcase(s, t);
     t = tcase_create("many");
     tcase_set_timeout(t, 60);
