@@ -143,10 +143,6 @@ static int backup_fetch_map(struct backup *b, char near[NODE_NAME_MAX + 1])
     if (session_map(b->ctl, &b->map, &rep) != DKV_OK) {
         return out_failed("backup", &rep);
     }
-    if (b->map->shards[b->map->shard_count - 1].id != b->map->shard_count - 1) {
-        out_error("backup: the map's shards are not numbered without a gap, as those of a backup are");
-        return err_exit_code(DKV_UNSUPPORTED);
-    }
     snprintf(near, NODE_NAME_MAX + 1, "%.*s", (int)rep.node.len, (const char *)rep.node.data);
     return 0;
 }
