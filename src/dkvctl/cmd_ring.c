@@ -1,4 +1,5 @@
 /* cmd_ring.c - ring show, locate, stats: which shard owns what. */
+#include "base/mem.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
 #include "dkvctl/session.h"
@@ -165,6 +166,7 @@ int cmd_ring_locate(struct ctl *ctl, int argc, char **argv)
 /* ---- stats -------------------------------------------------------------------------------------------- */
 
 struct ring_stats {
+    const struct ring_share *of; /* by shard */
     uint32_t shards;
     uint64_t mean_ppm;
     uint64_t deviation_ppm; /* standard deviation */
@@ -181,28 +183,17 @@ static uint64_t ring_square_root(uint64_t v)
     return root;
 }
 
-static struct ring_stats ring_measure(const struct ring_view *r)
+static struct ring_stats ring_measure(const struct ring_view *r, const struct ring_share *of)
 {
-    struct ring_stats s = {.shards = r->map->shard_count - 1};
+    struct ring_stats s = {.of = of, .shards = r->map->shard_count - 1};
     uint64_t squares = 0;
     s.mean_ppm = 1000000u / s.shards;
     for (uint32_t shard = 1; shard <= s.shards; shard++) {
-        int64_t off = (int64_t)ring_share_ppm(r->ring, shard) - (int64_t)s.mean_ppm;
+        int64_t off = (int64_t)of[shard].ppm - (int64_t)s.mean_ppm;
         squares += (uint64_t)(off * off); /* below 4,096 * 10^12 */
     }
     s.deviation_ppm = ring_square_root(squares / s.shards);
     return s;
-}
-
-static uint32_t ring_count_points(const struct ring_view *r, uint32_t shard)
-{
-    const struct ring_point *points = NULL;
-    size_t n = ring_points(r->ring, &points);
-    uint32_t count = 0;
-    for (size_t i = 0; i < n; i++) {
-        count += points[i].shard == shard;
-    }
-    return count;
 }
 
 static void ring_stats_json(const struct ring_view *r, const struct ring_stats *s)
@@ -212,8 +203,8 @@ static void ring_stats_json(const struct ring_view *r, const struct ring_stats *
     for (uint32_t shard = 1; shard <= s->shards; shard++) {
         struct json *v = json_new_object();
         json_set(v, "id", json_new_number(shard));
-        json_set(v, "points", json_new_number(ring_count_points(r, shard)));
-        json_set(v, "share_ppm", json_new_number(ring_share_ppm(r->ring, shard)));
+        json_set(v, "points", json_new_number(s->of[shard].points));
+        json_set(v, "share_ppm", json_new_number(s->of[shard].ppm));
         json_add(list, v);
     }
     json_set(root, "epoch", json_new_number(r->map->epoch));
@@ -236,8 +227,8 @@ static void ring_stats_text(const struct ctl *ctl, const struct ring_view *r, co
     table_init(&t, headings, 3);
     for (uint32_t shard = 1; shard <= s->shards; shard++) {
         table_printf(&t, "%u", (unsigned)shard);
-        table_printf(&t, "%u", (unsigned)ring_count_points(r, shard));
-        ring_percent(&t, ring_share_ppm(r->ring, shard));
+        table_printf(&t, "%u", (unsigned)s->of[shard].points);
+        ring_percent(&t, s->of[shard].ppm);
     }
     table_put(&t, slice_str("mean"));
     table_printf(&t, "%u", (unsigned)r->map->vnodes);
@@ -249,21 +240,29 @@ static void ring_stats_text(const struct ctl *ctl, const struct ring_view *r, co
     table_fini(&t);
 }
 
+static int ring_stats(const struct ctl *ctl, const struct ring_view *r)
+{
+    struct ring_share *shares = ring_shares(r->ring);
+    if (shares == NULL) {
+        return out_no_memory();
+    }
+    struct ring_stats s = ring_measure(r, shares);
+    if (out_is_json(ctl)) {
+        ring_stats_json(r, &s);
+    } else {
+        ring_stats_text(ctl, r, &s);
+    }
+    mem_free(shares);
+    return 0;
+}
+
 int cmd_ring_stats(struct ctl *ctl, int argc, char **argv)
 {
     struct arg_input in = {.argc = argc, .argv = argv};
     struct ring_view r = {0};
     int code = ctl_parse_operands(ctl, &in, 0, 0);
     code = code == CTL_GO ? ring_view_fetch(ctl, &r) : code;
-    if (code == CTL_GO) {
-        struct ring_stats s = ring_measure(&r);
-        if (out_is_json(ctl)) {
-            ring_stats_json(&r, &s);
-        } else {
-            ring_stats_text(ctl, &r, &s);
-        }
-        code = 0;
-    }
+    code = code == CTL_GO ? ring_stats(ctl, &r) : code;
     ring_view_fini(&r);
     return code;
 }

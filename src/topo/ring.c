@@ -158,19 +158,18 @@ size_t ring_points(const struct ring *r, const struct ring_point **points)
     return r->n;
 }
 
-uint32_t ring_share_ppm(const struct ring *r, uint32_t shard)
+struct ring_share *ring_shares(const struct ring *r)
 {
-    uint64_t sum = 0;
-    bool owns = false;
+    struct ring_share *shares = mem_zalloc((size_t)r->shards + 1, sizeof *shares);
+    if (shares == NULL) {
+        return NULL;
+    }
     for (size_t i = 0; i < r->n; i++) {
         const struct ring_point *before = &r->points[i == 0 ? r->n - 1 : i - 1];
-        if (r->points[i].shard == shard) {
-            sum += r->points[i].position - before->position;
-            owns = true;
-        }
+        struct ring_share *s = &shares[r->points[i].shard];
+        s->points++;
+        s->positions += r->points[i].position - before->position;
+        s->ppm = r->shards == 1 ? RING_PPM : (uint32_t)((s->positions >> 20) * RING_PPM >> 44);
     }
-    if (owns && sum == 0) {
-        return RING_PPM; /* no arc is empty, so the sum has wrapped: it is the whole ring */
-    }
-    return (uint32_t)((sum >> 20) * RING_PPM >> 44);
+    return shares;
 }

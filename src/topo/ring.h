@@ -43,7 +43,13 @@ struct ring_point {
 };
 size_t ring_points(const struct ring *r, const struct ring_point **points);
 
-/* The share of all positions that shard owns, in parts per million. */
-uint32_t ring_share_ppm(const struct ring *r, uint32_t shard);
+struct ring_share {
+    uint64_t positions; /* modulo 2^64: a lone shard has 0 */
+    uint32_t ppm;       /* of all positions, in parts per million */
+    uint32_t points;
+};
+
+/* What each shard owns, by its id: ring_shards() + 1 of them, for mem_free(). NULL: no memory. */
+struct ring_share *ring_shares(const struct ring *r);
 
 #endif

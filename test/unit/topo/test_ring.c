@@ -105,10 +105,12 @@ START_TEST(shares_spread_by_less_than_an_eighth_at_128_points)
 {
     enum { SHARDS = 64 };
     struct ring *r = ring_of(SHARDS, 128);
+    struct ring_share *shares = ring_shares(r);
     double sum = 0;
     double squares = 0;
     for (uint32_t shard = 1; shard <= SHARDS; shard++) {
-        double share = ring_share_ppm(r, shard) * (double)SHARDS / 1e6;
+        ck_assert_uint_eq(shares[shard].points, 128);
+        double share = shares[shard].ppm * (double)SHARDS / 1e6;
         sum += share;
         squares += (share - 1) * (share - 1);
     }
@@ -116,19 +118,19 @@ START_TEST(shares_spread_by_less_than_an_eighth_at_128_points)
     printf("64 shards of 128 points: standard deviation %.1f %% of an even share\n", 100 * deviation);
     ck_assert_double_eq_tol(sum / (double)SHARDS, 1, 0.0001);
     ck_assert_double_lt(deviation, 0.125); /* in theory 1 / sqrt(128) = 8.8 % */
+    mem_free(shares);
     ring_free(r);
 }
 END_TEST
 
-START_TEST(a_lone_shard_owns_the_whole_ring_and_a_stranger_nothing)
+START_TEST(a_lone_shard_owns_the_whole_ring_and_the_meta_group_nothing)
 {
-    struct ring *one = ring_of(1, 1);
-    ck_assert_uint_eq(ring_share_ppm(one, 1), 1000000);
-    ck_assert_uint_eq(ring_share_ppm(one, 2), 0);
-    ring_free(one);
-    struct ring *many = ring_of(1, 128);
-    ck_assert_uint_eq(ring_share_ppm(many, 1), 1000000);
-    ring_free(many);
+    struct ring *r = ring_of(1, _i == 0 ? 1 : 128);
+    struct ring_share *shares = ring_shares(r);
+    ck_assert_uint_eq(shares[1].ppm, 1000000);
+    ck_assert_uint_eq(shares[META_GROUP].ppm, 0);
+    mem_free(shares);
+    ring_free(r);
 }
 END_TEST
 
@@ -171,7 +173,7 @@ Suite *ring_suite(void)
     tcase_add_test(t, finding_agrees_with_walking_the_points);
     tcase_add_test(t, one_more_shard_takes_its_share_and_nothing_else_moves);
     tcase_add_test(t, shares_spread_by_less_than_an_eighth_at_128_points);
-    tcase_add_test(t, a_lone_shard_owns_the_whole_ring_and_a_stranger_nothing);
+    tcase_add_loop_test(t, a_lone_shard_owns_the_whole_ring_and_the_meta_group_nothing, 0, 2);
     tcase_add_test(t, points_are_sorted_and_no_legal_map_has_two_equal_ones);
     tcase_add_test(t, building_survives_a_failed_allocation);
     suite_add_tcase(s, t);
