@@ -237,9 +237,6 @@ dkv_err session_map(struct ctl *ctl, struct map **map, struct reply *rep)
             rep->detail = slice_str("the cluster makes use of more than this dkvctl knows: take a newer one");
         }
     }
-    if (rep->err == DKV_OK && (*map)->shard_count < 2) {
-        rep->err = DKV_MALFORMED; /* the meta group alone owns no key */
-    }
     return rep->err;
 }
 
