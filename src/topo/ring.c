@@ -169,6 +169,8 @@ struct ring_share *ring_shares(const struct ring *r)
         struct ring_share *s = &shares[r->points[i].shard];
         s->points++;
         s->positions += r->points[i].position - before->position;
+    }
+    for (struct ring_share *s = shares + 1; s <= shares + r->shards; s++) {
         s->ppm = r->shards == 1 ? RING_PPM : (uint32_t)((s->positions >> 20) * RING_PPM >> 44);
     }
     return shares;

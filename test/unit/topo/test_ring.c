@@ -128,7 +128,7 @@ START_TEST(a_lone_shard_owns_the_whole_ring_and_the_meta_group_nothing)
     struct ring *r = ring_of(1, _i == 0 ? 1 : 128);
     struct ring_share *shares = ring_shares(r);
     ck_assert_uint_eq(shares[1].ppm, 1000000);
-    ck_assert_uint_eq(shares[META_GROUP].ppm, 0);
+    ck_assert_uint_eq(shares[META_GROUP].ppm, 0); /* it is not taken for the lone one */
     mem_free(shares);
     ring_free(r);
 }
@@ -154,9 +154,13 @@ START_TEST(building_survives_a_failed_allocation)
     struct map *map = NULL;
     struct buf why = {0};
     ck_assert_int_eq(map_bootstrap(&plan, &map, &why), DKV_OK);
+    struct ring *r = ring_new(map);
     mem_fail_after(0);
     ck_assert_ptr_null(ring_new(map));
+    mem_fail_after(0);
+    ck_assert_ptr_null(ring_shares(r));
     mem_fail_after(-1);
+    ring_free(r);
     map_free(map);
     buf_fini(&why);
     ring_free(NULL);
