@@ -372,7 +372,7 @@ static void fetch_on_created(struct snapshot_job *j)
     f->ask_ms = f->not_before;
 }
 
-/* m: what o says. Takes its bytes over, unless there is no room. */
+/* m: what o says. Takes the bytes of o over, unless there is no room. */
 static void fetch_begin(struct snapshots *s, struct replica *r, struct offer *o, const struct message *m)
 {
     struct fetch *f = &s->fetch;
