@@ -200,13 +200,18 @@ node_stop() { # NAME
 }
 
 # Start all nodes and wait until every shard takes writes.
-cluster_start() {
+cluster_start_nodes() {
     local name
     cluster_plan
     for name in "${NAMES[@]}"; do
         node_start "$name"
     done
     cluster_wait_ready
+}
+
+# The same, and find a key of each shard. With hundreds of shards that takes minutes.
+cluster_start() {
+    cluster_start_nodes
     cluster_find_keys
 }
 
