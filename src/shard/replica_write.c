@@ -7,15 +7,18 @@
 #include "base/limits.h"
 #include "shard/replica_internal.h"
 #include "topo/map.h"
+#include "topo/ring.h"
 
 #define PROPOSE_MAX 256u /* commands of one group_propose */
 
 /* Entries that expire keys: one at a time, as long as that keeps up. While there is more to do a pause
- * follows each, in which the loop serves others; else so many ms of expiries share one entry, which is far
- * below the 50 ms in which a key is to be proposed once it is due. Measured with scripts/expire-many: with
- * entries of 256 keys, each 20 ms, the writes of that second took twice as long at the median. */
+ * follows each, in which the loop serves others; else an interval, whose expiries share one entry. Measured
+ * with scripts/expire-many: with entries of 256 keys, each 20 ms, the writes of that second took twice as
+ * long at the median. */
 #define EXPIRE_PAUSE_MS    1u
-#define EXPIRE_GATHER_MS   5u
+#define EXPIRE_LEAST_MS    5u  /* the interval */
+#define EXPIRE_MOST_MS     25u /* half of the time in which a key is to be proposed once it is due */
+#define EXPIRE_RATE        4u  /* entries a ms, of all shards together */
 #define EXPIRE_LATE_MS     50u /* one entry more at a time for each so many ms that a backlog is late, */
 #define EXPIRE_ENTRIES_MAX 64u /* and so many more at most */
 #define NOTE_TIME_LEAST_MS 1000u
@@ -212,6 +215,14 @@ uint64_t replica_expiry_deadline(const struct replica *r)
     return next_ms > r->expire_not_before ? next_ms : r->expire_not_before;
 }
 
+/* An entry costs about as much as a write, so the more shards there are, the longer each waits, in ms. */
+static uint32_t replica_expiry_interval(const struct replica *r)
+{
+    uint32_t ms = ring_shards(r->config.ring) / EXPIRE_RATE;
+    ms = ms > EXPIRE_LEAST_MS ? ms : EXPIRE_LEAST_MS;
+    return ms < EXPIRE_MOST_MS ? ms : EXPIRE_MOST_MS;
+}
+
 /* Every replica takes out the same keys at the same index: those due at the entry's log time. */
 static void replica_expire(struct replica *r, uint64_t now_ms)
 {
@@ -222,7 +233,7 @@ static void replica_expire(struct replica *r, uint64_t now_ms)
         .cb = replica_on_expired,
     };
     r->expiry = EXPIRY_PROPOSED;
-    r->expire_not_before = now_ms + EXPIRE_GATHER_MS;
+    r->expire_not_before = now_ms + replica_expiry_interval(r);
     list_push(r->queue.next, &r->expire.link); /* first: behind a flood of writes its turn might never come */
     replica_stir(r);
 }

@@ -334,6 +334,47 @@ START_TEST(a_lease_does_not_wait_long_behind_many_keys_that_are_due)
 }
 END_TEST
 
+/* Keys are due one after the other. In the last case an interval has more of them than an entry takes. */
+START_TEST(of_many_shards_each_ends_its_keys_in_fewer_entries_and_still_in_time)
+{
+    enum { KEYS = 480, TTL = 500 };
+    static const struct {
+        uint32_t shards, keys_per_ms;
+        uint32_t entries, late_ms; /* at most */
+    } cases[] = {{4, 2, 50, 20}, {64, 2, 17, 30}, {256, 2, 12, 40}, {256, 6, 12, 40}};
+    struct world *w = running_large(3, cases[_i].shards);
+    struct buf body = {0};
+    struct asked a;
+    char key[16];
+    net_sim_calm(w->net);
+    txn_put_counts(&body, &(struct txn_counts){.then_ops = KEYS});
+    for (unsigned k = 0; k < KEYS; k++) {
+        snprintf(key, sizeof key, "{t}%u", k);
+        uint32_t ttl_ms = TTL + k / cases[_i].keys_per_ms;
+        txn_put_op(&body, &(struct txn_op){.kind = TXN_PUT, .key = slice_str(key), .ttl_ms = ttl_ms});
+    }
+    const uint32_t leader = world_leader(w, ring_find(node_ring(w->hosts[1].node), slice_str("{t}")));
+    ask(w, leader, &(struct request){.op = OP_MPUT, .value = buf_slice(&body)}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    const uint64_t written = a.reply.id;
+    pass_ms(w, TTL + cases[_i].late_ms);
+    struct request g = get(key, READ_STALE);
+    ask(w, leader, &g, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK); /* the last one is not due yet */
+    for (unsigned k = 0; k < KEYS; k += cases[_i].keys_per_ms, pass_ms(w, 1)) {
+        snprintf(key, sizeof key, "{t}%u", k);
+        g = get(key, READ_STALE);
+        const uint64_t now_ms = w->now_ms;
+        ask(w, leader, &g, &a);
+        ck_assert_uint_eq(w->now_ms, now_ms);
+        ck_assert_msg(a.reply.err == DKV_NOT_FOUND, "%s is still there", key);
+    }
+    ck_assert_uint_le(index_of(w, key) - written, cases[_i].entries);
+    buf_fini(&body);
+    world_free(w);
+}
+END_TEST
+
 /* ---- refusals ----------------------------------------------------------------------------------------- */
 
 /* A key of another shard than that one. */
@@ -645,6 +686,7 @@ Suite *ops_suite(void)
     tcase_add_test(t, a_follower_knows_what_is_left_also_after_a_long_silence);
     tcase_add_test(t, a_follower_forgets_the_clock_of_a_former_leader);
     tcase_add_test(t, a_lease_does_not_wait_long_behind_many_keys_that_are_due);
+    tcase_add_loop_test(t, of_many_shards_each_ends_its_keys_in_fewer_entries_and_still_in_time, 0, 4);
     tcase_add_test(t, what_would_need_two_shards_is_refused_and_told_of_tags);
     tcase_add_test(t, a_body_that_is_none_is_refused_before_the_log);
     tcase_add_test(t, a_write_with_parts_that_do_not_fit_is_refused_and_stops_nobody);
