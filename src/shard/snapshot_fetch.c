@@ -537,7 +537,7 @@ void fetch_turn(struct snapshots *s, uint64_t now_ms)
             fetch_undo(s, DKV_OK, "not needed any more");
         }
     }
-    while (f->state == FETCH_IDLE && !list_empty(&s->offered) && now_ms >= snapshots_paused_until(s)) {
+    while (f->state == FETCH_IDLE && !list_empty(&s->offered) && now_ms >= s->retry_at_ms) {
         fetch_next(s);
     }
 }
@@ -546,7 +546,7 @@ uint64_t fetch_deadline(const struct snapshots *s)
 {
     const struct fetch *f = &s->fetch;
     if (f->state == FETCH_IDLE && !list_empty(&s->offered)) {
-        return snapshots_paused_until(s);
+        return s->retry_at_ms;
     }
     if (f->state == FETCH_MENDING) {
         return 0;

@@ -35,7 +35,7 @@ static uint64_t serving_bit(const struct serving *v)
 /* Is a new file on its way in the place of that one, and does neither that fail nor the whole node pause? */
 static bool serve_awaits_new(const struct snapshots *s, const struct snapshot_marked *m)
 {
-    return m->suspect && m->failures == 0 && node_now(s->node) >= snapshots_paused_until(s) &&
+    return m->suspect && m->failures == 0 && node_now(s->node) >= s->retry_at_ms &&
            (take_has(s, m->id.group) || s->asked[m->id.group] != 0);
 }
 

@@ -140,6 +140,7 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
     const struct node_tap *tap = s->node->config.tap;
     struct snapshot_marked *m = &s->marked[id->group];
     s->retry_ms = 0;
+    s->retry_at_ms = 0;
     if (m->suspect && id->index == m->id.index) {
         *m = *file; /* it was written once more */
         return;
@@ -172,15 +173,10 @@ static uint64_t snapshots_next_pause(uint64_t ms)
     return ms < SNAPSHOT_RETRY_MS_MAX ? ms : SNAPSHOT_RETRY_MS_MAX;
 }
 
-uint64_t snapshots_paused_until(const struct snapshots *s)
-{
-    return s->retry_ms == 0 ? 0 : s->retry_at_ms;
-}
-
 void snapshots_pause(struct snapshots *s, uint64_t now_ms)
 {
     snapshots_end_reuse(s); /* it may be room that was missing */
-    if (now_ms < snapshots_paused_until(s)) {
+    if (now_ms < s->retry_at_ms) {
         return;
     }
     s->retry_ms = snapshots_next_pause(s->retry_ms);

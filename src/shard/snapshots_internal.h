@@ -224,7 +224,7 @@ struct snapshots {
     struct serving served[SNAPSHOT_SERVED_MAX];
     uint64_t look_ms;     /* no take begins before */
     uint64_t retry_ms;    /* the last pause after a failure; 0: the last attempt did not fail */
-    uint64_t retry_at_ms; /* its end: nothing is fetched before */
+    uint64_t retry_at_ms; /* its end, or 0: none is fetched before, or taken for room or a backup */
     uint64_t no_room_ms;  /* when the log said last that one does not fit */
     uint64_t early_ms;    /* since when one is taken because the memory is nearly full; 0: none is, */
     uint64_t rested_ms;   /* and the next such one not before */
@@ -266,9 +266,6 @@ bool snapshots_are_urgent(const struct snapshots *s);
 /* An attempt failed: the next begins after a pause that doubles each time. Attempts that fail together
  * count as one. */
 void snapshots_pause(struct snapshots *s, uint64_t now_ms);
-
-/* The end of such a pause of the whole node, in ms; 0: the last attempt did not fail. */
-uint64_t snapshots_paused_until(const struct snapshots *s);
 
 /* How many files of that group in a row could not be read, of which one that cannot be replaced counts again
  * and again; 0 when the last one was a while ago. */

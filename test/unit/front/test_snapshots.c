@@ -634,8 +634,8 @@ START_TEST(one_bad_file_moves_no_leader_while_it_waits_for_the_next_unless_snaps
     log_set_level(LOG_ERROR);
     ck_assert_uint_eq(files_at(from, name), 1);
     memdisk_drop(world->hosts[from].files, name);
-    s->retry_ms = _i == 1 ? SNAPSHOT_RETRY_MS : 0; /* those of another shard do */
-    s->retry_at_ms = s->look_ms = world->now_ms + UINT64_C(4) * SNAPSHOT_SUSPECT_MS;
+    s->look_ms = world->now_ms + UINT64_C(4) * SNAPSHOT_SUSPECT_MS;
+    s->retry_at_ms = _i == 1 ? s->look_ms : 0; /* those of another shard do */
     restart(away);
     pass(UINT64_C(4) * SNAPSHOT_SUSPECT_MS - 100);
     ck_assert_uint_eq(snapshots_unread(s, SHARD), _i == 1 ? SNAPSHOT_FAILURES_ILL : 1);
