@@ -18,7 +18,7 @@
 #define EXPIRE_PAUSE_MS    1u
 #define EXPIRE_LEAST_MS    5u  /* the interval */
 #define EXPIRE_MOST_MS     25u /* half of the time in which a key is to be proposed once it is due */
-#define EXPIRE_RATE        4u  /* entries a ms, of all shards together */
+#define EXPIRE_RATE        4u  /* between these two, so many entries a ms of all shards together */
 #define EXPIRE_LATE_MS     50u /* one entry more at a time for each so many ms that a backlog is late, */
 #define EXPIRE_ENTRIES_MAX 64u /* and so many more at most */
 #define NOTE_TIME_LEAST_MS 1000u
