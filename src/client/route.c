@@ -40,7 +40,7 @@ static void route_inherit(struct route *r, const struct route *old)
 }
 
 /* The old one's, which it gives up, if that fits; NULL: no memory. To build the ring of a thousand shards
- * holds up the caller's loop for tens of ms, and the map changes with each replica that moves. */
+ * holds up the caller's loop for some 20 ms, and the map changes with each replica that moves. */
 static struct ring *route_ring_for(struct route *old, const struct map *map)
 {
     if (old->ring == NULL || !ring_is_of(old->ring, map)) {

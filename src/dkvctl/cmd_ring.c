@@ -166,7 +166,7 @@ int cmd_ring_locate(struct ctl *ctl, int argc, char **argv)
 /* ---- stats -------------------------------------------------------------------------------------------- */
 
 struct ring_stats {
-    const struct ring_share *of; /* by shard */
+    const uint64_t *ppm; /* by shard */
     uint32_t shards;
     uint64_t mean_ppm;
     uint64_t deviation_ppm; /* standard deviation */
@@ -183,13 +183,13 @@ static uint64_t ring_square_root(uint64_t v)
     return root;
 }
 
-static struct ring_stats ring_measure(const struct ring_view *r, const struct ring_share *of)
+static struct ring_stats ring_measure(const struct ring_view *r, const uint64_t *ppm)
 {
-    struct ring_stats s = {.of = of, .shards = r->map->shard_count - 1};
+    struct ring_stats s = {.ppm = ppm, .shards = r->map->shard_count - 1};
     uint64_t squares = 0;
     s.mean_ppm = 1000000u / s.shards;
     for (uint32_t shard = 1; shard <= s.shards; shard++) {
-        int64_t off = (int64_t)of[shard].ppm - (int64_t)s.mean_ppm;
+        int64_t off = (int64_t)ppm[shard] - (int64_t)s.mean_ppm;
         squares += (uint64_t)(off * off); /* below 4,096 * 10^12 */
     }
     s.deviation_ppm = ring_square_root(squares / s.shards);
@@ -203,8 +203,8 @@ static void ring_stats_json(const struct ring_view *r, const struct ring_stats *
     for (uint32_t shard = 1; shard <= s->shards; shard++) {
         struct json *v = json_new_object();
         json_set(v, "id", json_new_number(shard));
-        json_set(v, "points", json_new_number(s->of[shard].points));
-        json_set(v, "share_ppm", json_new_number(s->of[shard].ppm));
+        json_set(v, "points", json_new_number(r->map->vnodes));
+        json_set(v, "share_ppm", json_new_number(s->ppm[shard]));
         json_add(list, v);
     }
     json_set(root, "epoch", json_new_number(r->map->epoch));
@@ -227,8 +227,8 @@ static void ring_stats_text(const struct ctl *ctl, const struct ring_view *r, co
     table_init(&t, headings, 3);
     for (uint32_t shard = 1; shard <= s->shards; shard++) {
         table_printf(&t, "%u", (unsigned)shard);
-        table_printf(&t, "%u", (unsigned)s->of[shard].points);
-        ring_percent(&t, s->of[shard].ppm);
+        table_printf(&t, "%u", (unsigned)r->map->vnodes);
+        ring_percent(&t, s->ppm[shard]);
     }
     table_put(&t, slice_str("mean"));
     table_printf(&t, "%u", (unsigned)r->map->vnodes);
@@ -242,7 +242,7 @@ static void ring_stats_text(const struct ctl *ctl, const struct ring_view *r, co
 
 static int ring_stats(const struct ctl *ctl, const struct ring_view *r)
 {
-    struct ring_share *shares = ring_shares(r->ring);
+    uint64_t *shares = ring_shares(r->ring);
     if (shares == NULL) {
         return out_no_memory();
     }

@@ -10,8 +10,6 @@
 #include "base/mem.h"
 #include "topo/map.h"
 
-#include <stdlib.h>
-
 #define RING_PPM        1000000u
 #define ARCS_PER_POINT  4u
 #define ARC_IS_OF_SHARD (UINT32_C(1) << 31)
@@ -33,33 +31,53 @@ static uint64_t ring_hash_point(uint32_t shard, uint32_t number)
     return hash64(slice_of(bytes, sizeof bytes));
 }
 
-static int ring_order(const void *a, const void *b)
+static size_t ring_arcs(const struct ring *r)
 {
-    const struct ring_point *left = a;
-    const struct ring_point *right = b;
-    if (left->position != right->position) {
-        return left->position < right->position ? -1 : 1;
-    }
-    return (left->shard > right->shard) - (left->shard < right->shard);
+    return (size_t)1 << (64 - r->shift);
 }
 
-/* Of equal positions keep the first. (No two of all the points any legal map can have are equal: a test tries
- * them all, and with that no shard can lose its last point.) */
-static size_t ring_unique(struct ring_point *points, size_t n)
+/* Put the points in the order of their arcs: distribution counting (Knuth, The Art of Computer Programming,
+ * 5.2, algorithm D), in the table of arcs. False: no memory. */
+static bool ring_distribute(struct ring *r)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < n; i++) {
-        if (kept == 0 || points[i].position != points[kept - 1].position) {
-            points[kept++] = points[i];
-        }
+    uint64_t *positions = mem_alloc(r->n * sizeof *positions);
+    if (positions == NULL) {
+        return false;
     }
-    return kept;
+    for (uint32_t i = 0; i < r->n; i++) {
+        positions[i] = ring_hash_point(1 + i / r->vnodes, i % r->vnodes);
+    }
+    memset(r->arcs, 0, ring_arcs(r) * sizeof r->arcs[0]);
+    for (uint32_t i = 0; i < r->n; i++) {
+        r->arcs[positions[i] >> r->shift]++;
+    }
+    for (size_t arc = 1; arc < ring_arcs(r); arc++) {
+        r->arcs[arc] += r->arcs[arc - 1];
+    }
+    for (uint32_t i = (uint32_t)r->n; i-- > 0;) {
+        r->points[--r->arcs[positions[i] >> r->shift]] = (struct ring_point){positions[i], 1 + i / r->vnodes};
+    }
+    mem_free(positions);
+    return true;
+}
+
+/* Straight insertion: only the few that share an arc can still be out of order. */
+static void ring_sort(struct ring *r)
+{
+    for (size_t i = 1; i < r->n; i++) {
+        struct ring_point p = r->points[i];
+        size_t at = i;
+        for (; at > 0 && r->points[at - 1].position > p.position; at--) {
+            r->points[at] = r->points[at - 1];
+        }
+        r->points[at] = p;
+    }
 }
 
 static void ring_fill_arcs(struct ring *r)
 {
     size_t next = 0; /* the first point that is not before the arc */
-    for (size_t arc = 0; arc < (size_t)1 << (64 - r->shift); arc++) {
+    for (size_t arc = 0; arc < ring_arcs(r); arc++) {
         bool has_point = next < r->n && r->points[next].position >> r->shift == arc;
         r->arcs[arc] =
             has_point ? (uint32_t)next : ARC_IS_OF_SHARD | r->points[next == r->n ? 0 : next].shard;
@@ -82,19 +100,16 @@ struct ring *ring_new(const struct map *map)
     if (r == NULL) {
         return NULL;
     }
-    r->n = 0;
+    r->n = n;
     r->shards = map->shard_count - 1;
     r->vnodes = map->vnodes;
     r->shift = shift;
     r->arcs = (uint32_t *)&r->points[n];
-    for (uint32_t i = 1; i < map->shard_count; i++) {
-        for (uint32_t number = 0; number < map->vnodes; number++) {
-            uint32_t shard = map->shards[i].id;
-            r->points[r->n++] = (struct ring_point){ring_hash_point(shard, number), shard};
-        }
+    if (!ring_distribute(r)) {
+        mem_free(r);
+        return NULL;
     }
-    qsort(r->points, r->n, sizeof r->points[0], ring_order);
-    r->n = ring_unique(r->points, r->n);
+    ring_sort(r);
     ring_fill_arcs(r);
     return r;
 }
@@ -158,20 +173,18 @@ size_t ring_points(const struct ring *r, const struct ring_point **points)
     return r->n;
 }
 
-struct ring_share *ring_shares(const struct ring *r)
+uint64_t *ring_shares(const struct ring *r)
 {
-    struct ring_share *shares = mem_zalloc((size_t)r->shards + 1, sizeof *shares);
+    uint64_t *shares = mem_zalloc((size_t)r->shards + 1, sizeof *shares);
     if (shares == NULL) {
         return NULL;
     }
     for (size_t i = 0; i < r->n; i++) {
         const struct ring_point *before = &r->points[i == 0 ? r->n - 1 : i - 1];
-        struct ring_share *s = &shares[r->points[i].shard];
-        s->points++;
-        s->positions += r->points[i].position - before->position;
+        shares[r->points[i].shard] += r->points[i].position - before->position;
     }
-    for (struct ring_share *s = shares + 1; s <= shares + r->shards; s++) {
-        s->ppm = r->shards == 1 ? RING_PPM : (uint32_t)((s->positions >> 20) * RING_PPM >> 44);
+    for (uint32_t shard = 1; shard <= r->shards; shard++) { /* the 2^64 positions of a lone one add up to 0 */
+        shares[shard] = r->shards == 1 ? RING_PPM : (shares[shard] >> 20) * RING_PPM >> 44;
     }
     return shares;
 }

@@ -5,8 +5,8 @@
  * is the shard of the first point at or after that position, wrapping around.
  *
  * Invariants:
- *   1. points are sorted by hash, and no two are equal (of two equal hashes the lower shard keeps the point);
- *   2. every shard in the map but the meta group owns at least one point. */
+ *   1. points are sorted by hash, and no two are equal (a test tries all that a legal map can have);
+ *   2. every shard in the map but the meta group owns vnodes points. */
 #ifndef DKV_TOPO_RING_H
 #define DKV_TOPO_RING_H
 
@@ -43,13 +43,8 @@ struct ring_point {
 };
 size_t ring_points(const struct ring *r, const struct ring_point **points);
 
-struct ring_share {
-    uint64_t positions; /* modulo 2^64: a lone shard has 0 */
-    uint32_t ppm;       /* of all positions, in parts per million */
-    uint32_t points;
-};
-
-/* What each shard owns, by its id: ring_shards() + 1 of them, for mem_free(). NULL: no memory. */
-struct ring_share *ring_shares(const struct ring *r);
+/* How much of the ring each shard owns, in parts per million, by its id: ring_shards() + 1 numbers, for
+ * mem_free(). NULL: no memory. */
+uint64_t *ring_shares(const struct ring *r);
 
 #endif

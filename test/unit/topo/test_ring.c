@@ -105,12 +105,17 @@ START_TEST(shares_spread_by_less_than_an_eighth_at_128_points)
 {
     enum { SHARDS = 64 };
     struct ring *r = ring_of(SHARDS, 128);
-    struct ring_share *shares = ring_shares(r);
+    uint64_t *shares = ring_shares(r);
     double sum = 0;
     double squares = 0;
+    const struct ring_point *points;
+    unsigned owned[SHARDS + 1] = {0};
+    for (size_t i = ring_points(r, &points); i-- > 0;) {
+        owned[points[i].shard]++;
+    }
     for (uint32_t shard = 1; shard <= SHARDS; shard++) {
-        ck_assert_uint_eq(shares[shard].points, 128);
-        double share = shares[shard].ppm * (double)SHARDS / 1e6;
+        ck_assert_uint_eq(owned[shard], 128);
+        double share = (double)shares[shard] * (double)SHARDS / 1e6;
         sum += share;
         squares += (share - 1) * (share - 1);
     }
@@ -126,9 +131,9 @@ END_TEST
 START_TEST(a_lone_shard_owns_the_whole_ring_and_the_meta_group_nothing)
 {
     struct ring *r = ring_of(1, _i == 0 ? 1 : 128);
-    struct ring_share *shares = ring_shares(r);
-    ck_assert_uint_eq(shares[1].ppm, 1000000);
-    ck_assert_uint_eq(shares[META_GROUP].ppm, 0); /* it is not taken for the lone one */
+    uint64_t *shares = ring_shares(r);
+    ck_assert_uint_eq(shares[1], 1000000);
+    ck_assert_uint_eq(shares[META_GROUP], 0); /* it is not taken for the lone one */
     mem_free(shares);
     ring_free(r);
 }
@@ -155,8 +160,10 @@ START_TEST(building_survives_a_failed_allocation)
     struct buf why = {0};
     ck_assert_int_eq(map_bootstrap(&plan, &map, &why), DKV_OK);
     struct ring *r = ring_new(map);
-    mem_fail_after(0);
-    ck_assert_ptr_null(ring_new(map));
+    for (int granted = 0; granted < 2; granted++) {
+        mem_fail_after(granted);
+        ck_assert_ptr_null(ring_new(map));
+    }
     mem_fail_after(0);
     ck_assert_ptr_null(ring_shares(r));
     mem_fail_after(-1);
