@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define FIELD_STATE  3
@@ -51,10 +52,12 @@ bool process_is_nohup(void)
     return sigaction(SIGHUP, NULL, &now) == 0 && now.sa_handler == SIG_IGN;
 }
 
-static bool process_descends(pid_t pid, pid_t from)
+/* `from` began at `ticks`: what is older cannot descend from it, and is not asked for its parents. */
+static bool process_descends(pid_t pid, pid_t from, uint64_t ticks)
 {
     do {
-        pid = process_look(pid).parent;
+        struct process p = process_look(pid);
+        pid = p.start_ticks < ticks ? 0 : p.parent;
     } while (pid != 0 && pid != from);
     return pid == from;
 }
@@ -68,15 +71,24 @@ static bool process_sees_itself(void)
            text_parse_u64(slice_str(self), &pid) == DKV_OK && (pid_t)pid == getpid();
 }
 
+static bool process_has_children(void)
+{
+    siginfo_t info;
+    return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
 void process_signal_descendants(int number)
 {
-    DIR *all = process_sees_itself() ? opendir("/proc") : NULL;
+    DIR *all = process_has_children() && process_sees_itself() ? opendir("/proc") : NULL;
     if (all == NULL) {
         return;
     }
+    pid_t self = getpid();
+    uint64_t ticks = process_look(self).start_ticks;
     for (const struct dirent *e = readdir(all); e != NULL; e = readdir(all)) {
         uint64_t pid = 0;
-        if (text_parse_u64(slice_str(e->d_name), &pid) == DKV_OK && process_descends((pid_t)pid, getpid())) {
+        if (text_parse_u64(slice_str(e->d_name), &pid) == DKV_OK &&
+            process_descends((pid_t)pid, self, ticks)) {
             (void)kill((pid_t)pid, number);
         }
     }

@@ -89,6 +89,19 @@ expect_out alive ctl -q lock "$lock" -- sh -c 'sh "$@" >&- 2>&- & kill -USR1 $PP
 wait_until 20 "a daemon" test -s "$DIR/job.pid"
 kill "$(<"$DIR/job.pid")" || fail "the daemon of a command was ended"
 
+# When nothing is left of a command, no other process is looked at: among thousands, that starved other holders.
+if command -v strace >/dev/null; then
+    looks_around() { # COMMAND, which ends by SIGTERM
+        ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 143 strace -f -o "$DIR/calls" \
+            "$BIN/dkvctl" -e "$ENDPOINTS" lock "$lock" -- sh -c "$1"
+        grep -qF "/proc/$$/stat" "$DIR/calls"
+    }
+    looks_around 'sleep 9 & kill $$' || fail "strace does not show how a job is looked for"
+    ! looks_around 'kill $$' || fail "other processes were looked at, though the command had left nothing"
+else
+    say "NOT SHOWN: needs strace"
+fi
+
 # A holder that dies takes all that with it, and is succeeded when its lease is over.
 mine=00112233445566778899aabbccddeeff
 expect 0 ctl --request-id "$mine:1" lock "$lock" -- true

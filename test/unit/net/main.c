@@ -9,6 +9,7 @@ Suite *dial_suite(void);
 Suite *disk_suite(void);
 Suite *jobs_suite(void);
 Suite *lockfile_suite(void);
+Suite *process_suite(void);
 Suite *web_suite(void);
 Suite *web_turns_suite(void);
 
@@ -20,6 +21,7 @@ int main(void)
     srunner_add_suite(runner, disk_suite());
     srunner_add_suite(runner, jobs_suite());
     srunner_add_suite(runner, lockfile_suite());
+    srunner_add_suite(runner, process_suite());
     srunner_add_suite(runner, web_suite());
     srunner_add_suite(runner, web_turns_suite());
     srunner_set_fork_status(runner, CK_FORK); /* some tests set limits of their process */
