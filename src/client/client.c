@@ -218,9 +218,13 @@ static void client_turn_away(struct client_core *core, struct client_conn *conn,
 
 /* ---- answers ------------------------------------------------------------------------------------------ */
 
-static bool client_may_repeat(const struct client_call *call, const struct reply *rep, uint64_t now_ms)
+static bool client_may_repeat(const struct client_core *core, const struct client_call *call,
+                              const struct reply *rep, uint64_t now_ms)
 {
     dkv_err err = rep->err;
+    if (err == DKV_LIMIT && call->request.op == OP_WATCH) { /* each node has room of its own for watches */
+        return call->attempts < core->endpoint_count;
+    }
     if (err == DKV_UNKNOWN) { /* a read changes nothing, whatever became of it */
         return call->counts || !op_is_change(call->request.op);
     }
@@ -264,7 +268,7 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
         call->clock_ms == conn->clock.client_ms) {
         conn->greet_ms = 0;
     }
-    if (!client_may_repeat(call, rep, conn->heard_ms)) {
+    if (!client_may_repeat(core, call, rep, conn->heard_ms)) {
         call->reply = *rep;
         client_finish(core, call);
         return;

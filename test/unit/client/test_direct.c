@@ -24,6 +24,7 @@ struct town {
     bool down[TOWN_DOORS];            /* refuses connections */
     bool hangs[TOWN_DOORS];           /* accepts, and says nothing more */
     bool cut_off[TOWN_DOORS];         /* reaches no leader, and says so */
+    bool full[TOWN_DOORS];            /* refuses what is of a key with DKV_LIMIT */
     bool is_busy;                     /* every leader is */
     struct {
         struct rig_sent sent;
@@ -122,6 +123,8 @@ static void town_answer(struct town *t, unsigned i)
         town_put_members(&body);
     } else if (shard != 0 && (leader == 0 || t->cut_off[town_node(t, sent.conn)])) {
         rep.err = DKV_UNAVAILABLE;
+    } else if (shard != 0 && t->full[town_node(t, sent.conn)]) {
+        rep.err = DKV_LIMIT;
     } else if (shard != 0) {
         rep.leader = slice_str(t->map->nodes[leader - 1].name);
         rep.node = rep.leader;
@@ -314,6 +317,24 @@ START_TEST(what_comes_to_nothing_at_the_leader_is_repeated_at_home)
     unsigned dials = t.rig.dials;
     town_ask(&t, &(struct request){.op = OP_PUT, .key = town_key(&t, 5), .timeout_ms = 500}, DKV_UNAVAILABLE);
     ck_assert_uint_eq(t.rig.dials, dials + 3); /* the one that hangs, and the two doors that were not tried */
+    town_fini(&t);
+}
+END_TEST
+
+START_TEST(a_watch_goes_to_a_node_that_has_room_and_is_refused_when_none_has)
+{
+    struct town t;
+    struct probe p;
+    town_init(&t, TOWN_NODES, 3);
+    const struct request watch = {.op = OP_WATCH, .key = town_key(&t, 1)};
+    t.full[1] = t.full[2] = true;
+    ck_assert_uint_eq(town_ask(&t, &(struct request){.op = OP_PUT, .key = watch.key}, DKV_LIMIT), 1);
+    ck_assert_uint_eq(town_ask(&t, &watch, DKV_OK), 3);
+    memset(t.full, true, sizeof t.full);
+    town_begin(&t, &p, &watch);
+    town_wait(&t, &p);
+    ck_assert_int_eq(p.err, DKV_LIMIT);
+    ck_assert_uint_eq(p.call.attempts, t.rig.core.endpoint_count);
     town_fini(&t);
 }
 END_TEST
@@ -724,6 +745,7 @@ Suite *direct_suite(void)
     tcase_add_test(t, who_asks_once_does_not_ask_for_the_map);
     tcase_add_test(t, an_answer_tells_of_a_new_leader);
     tcase_add_test(t, what_comes_to_nothing_at_the_leader_is_repeated_at_home);
+    tcase_add_test(t, a_watch_goes_to_a_node_that_has_room_and_is_refused_when_none_has);
     tcase_add_loop_test(t, a_long_write_rests_and_goes_to_a_busy_leader_again_while_there_is_time, 0, 2);
     tcase_add_test(t, a_rest_takes_half_of_the_time_that_is_left_at_most);
     tcase_add_test(t, a_short_write_does_not_rest_for_a_busy_leader);
