@@ -96,7 +96,7 @@ if command -v strace >/dev/null; then
             "$BIN/dkvctl" -e "$ENDPOINTS" lock "$lock" -- sh -c "$1"
         grep -qF "/proc/$$/stat" "$DIR/calls"
     }
-    looks_around 'sleep 9 & kill $$' || fail "strace does not show how a job is looked for"
+    looks_around "sh '$DIR/job' '$DIR/job.pid' exit & kill \$\$" || fail "strace does not show how a job is looked for"
     ! looks_around 'kill $$' || fail "other processes were looked at, though the command had left nothing"
 else
     say "NOT SHOWN: needs strace"
