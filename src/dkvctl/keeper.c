@@ -85,7 +85,6 @@ static void keeper_on_program_ended(struct keeper *k, int status)
         _exit(k->code);
     }
     process_signal_descendants(SIGTERM);
-    process_signal_descendants(SIGCONT);
     keeper_lose_patience(k);
 }
 

@@ -90,6 +90,7 @@ void process_signal_descendants(int number)
         if (text_parse_u64(slice_str(e->d_name), &pid) == DKV_OK &&
             process_descends((pid_t)pid, self, ticks)) {
             (void)kill((pid_t)pid, number);
+            (void)kill((pid_t)pid, SIGCONT);
         }
     }
     closedir(all);

@@ -18,9 +18,9 @@ struct process process_look(pid_t pid);
 /* This process ignores SIGHUP, as nohup(1) has it. */
 bool process_is_nohup(void);
 
-/* Send that signal to the children of this process, to theirs, and so on. One that begins meanwhile, belongs
- * to another user or is not in /proc may go without. If there are any, it looks at every process of the
- * machine. */
+/* Send that signal to the children of this process, to theirs, and so on; and SIGCONT, or one that is stopped
+ * would not act on it. One that begins meanwhile, belongs to another user or is not in /proc may go without.
+ * If there are any, it looks at every process of the machine. */
 void process_signal_descendants(int number);
 
 #endif

@@ -42,14 +42,15 @@ static pid_t line_of(int generations, const int hold[2])
     return first;
 }
 
-/* Exits with the number of its descendants that the signal has ended. */
+/* Exits with the number of its descendants that the signal has ended. One of them was stopped. */
 static void signal_three_generations(int go)
 {
     int hold[2];
     int ended = 0;
     char byte;
     ensure(pipe(hold) == 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0);
-    line_of(3, hold); /* mostly within the tick in which this process began */
+    pid_t child = line_of(3, hold); /* mostly within the tick in which this process began */
+    ensure(kill(child, SIGSTOP) == 0 && waitpid(child, NULL, WUNTRACED) == child);
     ensure(read(go, &byte, 1) == 1);
     process_signal_descendants(SIGURG);
     close(hold[1]);
