@@ -134,13 +134,18 @@ static uint64_t snapshots_hold(const struct snapshots *s)
     return least > hold ? least : hold;
 }
 
+static void snapshots_end_pause(struct snapshots *s)
+{
+    s->retry_ms = 0;
+    s->retry_at_ms = 0;
+}
+
 void snapshots_mark(struct snapshots *s, const struct replica *r, const struct snapshot_marked *file)
 {
     const struct snapfile_id *id = &file->id;
     const struct node_tap *tap = s->node->config.tap;
     struct snapshot_marked *m = &s->marked[id->group];
-    s->retry_ms = 0;
-    s->retry_at_ms = 0;
+    snapshots_end_pause(s);
     if (m->suspect && id->index == m->id.index) {
         *m = *file; /* it was written once more */
         return;
@@ -208,8 +213,7 @@ void snapshots_log_unread(const struct snapfile_id *id, dkv_err err)
 
 void snapshots_have_room(struct snapshots *s)
 {
-    s->retry_ms = 0;
-    s->retry_at_ms = 0;
+    snapshots_end_pause(s);
     s->look_ms = 0;
 }
 
