@@ -317,7 +317,7 @@ void pool_note_answer(struct client_core *core, const struct client_call *call, 
     if (!core->direct) {
         return;
     }
-    route_note(&core->route, rep);
+    route_note(&core->route, &call->request, rep);
     bool led_here = rep->leader.len == 0 || (!rep->forwarded && slice_eq(rep->leader, rep->node));
     core->detours += route_needs_leader(&call->request) && !led_here;
     uint64_t epoch = route_epoch(&core->route);

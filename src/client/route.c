@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "proto/txn.h"
 #include "topo/map.h"
-#include "topo/ring.h"
 
 #define ROUTE_KEYED                                                                                          \
     (BIT(OP_GET) | BIT(OP_PUT) | BIT(OP_DELETE) | BIT(OP_INCR) | BIT(OP_TOUCH) | BIT(OP_LOCK) |              \
@@ -25,9 +24,15 @@ static bool route_knows(const struct route *r, uint32_t shard)
     return r->map != NULL && shard != META_GROUP && shard < r->map->shard_count;
 }
 
-/* Ids of nodes are never used again, so what was known of them still holds. */
-static void route_inherit(struct route *r, const struct route *old)
+/* Ids of nodes are never used again, so what was known of them still holds. The old route gives up its ring
+ * if that fits: the map changes with each replica that moves. */
+static void route_inherit(struct route *r, struct route *old)
 {
+    r->last = old->last;
+    if (old->ring != NULL && ring_is_of(old->ring, r->map)) {
+        r->ring = old->ring;
+        old->ring = NULL;
+    }
     for (uint32_t i = 0; i < r->map->shard_count; i++) {
         const struct map_shard *shard = &r->map->shards[i];
         uint8_t leader = route_knows(old, i) ? old->leaders[i] : 0;
@@ -39,18 +44,6 @@ static void route_inherit(struct route *r, const struct route *old)
     }
 }
 
-/* The old one's, which it gives up, if that fits; NULL: no memory. To build the ring of a thousand shards
- * holds up the caller's loop for some 20 ms, and the map changes with each replica that moves. */
-static struct ring *route_ring_for(struct route *old, const struct map *map)
-{
-    if (old->ring == NULL || !ring_is_of(old->ring, map)) {
-        return ring_new(map);
-    }
-    struct ring *ring = old->ring;
-    old->ring = NULL;
-    return ring;
-}
-
 dkv_err route_take_map(struct route *r, struct slice body)
 {
     struct route next = {0};
@@ -59,8 +52,7 @@ dkv_err route_take_map(struct route *r, struct slice body)
         return err;
     }
     next.leaders = mem_zalloc(next.map->shard_count, sizeof next.leaders[0]);
-    next.ring = next.leaders == NULL ? NULL : route_ring_for(r, next.map);
-    if (next.ring == NULL) {
+    if (next.leaders == NULL) {
         route_fini(&next);
         return DKV_NO_MEMORY;
     }
@@ -83,8 +75,21 @@ void route_place(struct route *r, struct slice node, size_t endpoint)
     }
 }
 
-void route_note(struct route *r, const struct reply *rep)
+/* The key that decides on the request's shard. False: there is none. */
+static bool route_key(const struct request *req, struct slice *key)
 {
+    struct txn_counts counts;
+    *key = req->key;
+    return req->op == OP_TXN ? txn_check(req->value, &counts, key) == DKV_OK
+                             : (BIT(req->op) & ROUTE_KEYED) != 0;
+}
+
+void route_note(struct route *r, const struct request *req, const struct reply *rep)
+{
+    struct slice key;
+    if (r->ring == NULL && rep->shard != META_GROUP && route_key(req, &key)) {
+        r->last = (struct ring_point){ring_position(key), rep->shard};
+    }
     if (!route_knows(r, rep->shard)) {
         return;
     }
@@ -99,18 +104,20 @@ void route_note(struct route *r, const struct reply *rep)
 
 /* ---- questions ---------------------------------------------------------------------------------------- */
 
-/* META_GROUP: of several shards, or of none. */
-static uint32_t route_shard(const struct route *r, const struct request *req)
+/* META_GROUP: of several shards, or of none; or there is no memory for the ring. */
+static uint32_t route_shard(struct route *r, const struct request *req)
 {
-    struct txn_counts counts;
-    struct slice key = req->key;
-    if (req->op == OP_DELETE_PREFIX) {
-        return req->shard;
+    struct slice key;
+    if (!route_key(req, &key)) {
+        return req->op == OP_DELETE_PREFIX ? req->shard : META_GROUP;
     }
-    if (req->op == OP_TXN && txn_check(req->value, &counts, &key) != DKV_OK) {
-        return META_GROUP;
+    if (r->ring == NULL && ring_position(key) == r->last.position) {
+        return r->last.shard;
     }
-    return req->op == OP_TXN || (BIT(req->op) & ROUTE_KEYED) != 0 ? ring_find(r->ring, key) : META_GROUP;
+    if (r->ring == NULL) {
+        r->ring = ring_new(r->map);
+    }
+    return r->ring == NULL ? META_GROUP : ring_find(r->ring, key);
 }
 
 bool route_needs_leader(const struct request *req)
@@ -130,7 +137,7 @@ static bool route_has_replica(const struct route *r, uint32_t shard, size_t endp
     return false;
 }
 
-size_t route_find(const struct route *r, const struct request *req, size_t home)
+size_t route_find(struct route *r, const struct request *req, size_t home)
 {
     uint32_t shard = r->map == NULL ? META_GROUP : route_shard(r, req);
     if (!route_knows(r, shard) || (!route_needs_leader(req) && route_has_replica(r, shard, home))) {

@@ -2,7 +2,6 @@
 #include "rig.h"
 #include "suites.h"
 
-#include "base/mem.h"
 #include "lib/asserts.h"
 #include "proto/native.h"
 #include "topo/map.h"
@@ -282,6 +281,23 @@ START_TEST(who_asks_once_does_not_ask_for_the_map)
     town_talk(&t);
     ck_assert_uint_eq(t.rings, 0);
     ck_assert_uint_eq(t.rig.dials, 1);
+    town_fini(&t);
+}
+END_TEST
+
+START_TEST(who_asks_for_one_key_finds_its_leader_without_a_ring)
+{
+    struct town t;
+    town_init(&t, TOWN_NODES, 3);
+    for (uint32_t i = 0; i < 3 * CLIENT_DETOURS; i++) {
+        town_put(&t, 2);
+    }
+    ck_assert_uint_eq(town_put(&t, 2), 2);
+    t.leader[2] = 1;
+    ck_assert_uint_eq(town_put(&t, 2), 2); /* passed on by the old one */
+    ck_assert_uint_eq(town_put(&t, 2), 1);
+    ck_assert_ptr_null(t.rig.core.route.ring);
+    ck_assert_uint_eq(town_put(&t, 5), 2);
     town_fini(&t);
 }
 END_TEST
@@ -642,56 +658,6 @@ START_TEST(a_map_that_makes_no_sense_changes_nothing)
 }
 END_TEST
 
-START_TEST(without_memory_for_the_map_home_is_asked)
-{
-    struct buf body = {0};
-    struct map *map = town_map(3);
-    map_encode(map, &body);
-    dkv_err err = DKV_NO_MEMORY;
-    for (int n = 0; err != DKV_OK; n++) {
-        struct route route = {0};
-        ck_assert_int_lt(n, 100);
-        mem_fail_after(n);
-        err = route_take_map(&route, buf_slice(&body));
-        mem_fail_after(-1);
-        ck_assert(err == DKV_OK || err == DKV_NO_MEMORY);
-        ck_assert_uint_eq(route_epoch(&route), err == DKV_OK ? 1 : 0);
-        struct request req = {.op = OP_PUT, .key = slice_str("k")};
-        ck_assert_uint_eq(route_find(&route, &req, 0), ROUTE_ANY); /* no node has a place yet */
-        route_fini(&route);
-    }
-    map_free(map);
-    buf_fini(&body);
-}
-END_TEST
-
-START_TEST(a_ring_is_built_anew_only_for_other_points)
-{
-    struct buf body = {0};
-    struct route route = {0};
-    struct map *map = town_map(3);
-    map_encode(map, &body);
-    ck_assert_int_eq(route_take_map(&route, buf_slice(&body)), DKV_OK);
-    const uintptr_t first = (uintptr_t)route.ring; /* the next is made before this one goes */
-    map->epoch++;
-    map->vnodes += _i == 1;
-    map->shard_count -= _i == 2;
-    buf_reset(&body);
-    map_encode(map, &body);
-    for (int n = 0; route_epoch(&route) == 1; n++) {
-        ck_assert_uint_eq((uintptr_t)route.ring, first);
-        mem_fail_after(n);
-        dkv_err err = route_take_map(&route, buf_slice(&body));
-        mem_fail_after(-1);
-        ck_assert(err == DKV_OK || err == DKV_NO_MEMORY);
-    }
-    ck_assert_int_eq((uintptr_t)route.ring == first, _i == 0);
-    route_fini(&route);
-    map_free(map);
-    buf_fini(&body);
-}
-END_TEST
-
 /* Whatever happens to nodes and leaders: every call ends, in its time, and the client comes back to asking
  * the leaders. */
 START_TEST(it_finds_back_to_the_leaders_after_anything)
@@ -743,6 +709,7 @@ Suite *direct_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_test(t, after_some_detours_each_key_is_asked_for_at_its_leader);
     tcase_add_test(t, who_asks_once_does_not_ask_for_the_map);
+    tcase_add_test(t, who_asks_for_one_key_finds_its_leader_without_a_ring);
     tcase_add_test(t, an_answer_tells_of_a_new_leader);
     tcase_add_test(t, what_comes_to_nothing_at_the_leader_is_repeated_at_home);
     tcase_add_test(t, a_watch_goes_to_a_node_that_has_room_and_is_refused_when_none_has);
@@ -762,8 +729,6 @@ Suite *direct_suite(void)
     tcase_add_test(t, after_a_failover_it_asks_where_the_nodes_are_but_not_for_the_same_map);
     tcase_add_test(t, reads_that_any_replica_may_answer_stay_at_home_if_it_has_one);
     tcase_add_test(t, a_map_that_makes_no_sense_changes_nothing);
-    tcase_add_test(t, without_memory_for_the_map_home_is_asked);
-    tcase_add_loop_test(t, a_ring_is_built_anew_only_for_other_points, 0, 3);
     tcase_add_test(t, it_finds_back_to_the_leaders_after_anything);
     suite_add_tcase(s, t);
     return s;

@@ -1,0 +1,107 @@
+/* test_route.c - when a route builds its ring, and what it says without memory. test_direct.c uses routes. */
+#include "suites.h"
+
+#include "base/mem.h"
+#include "client/route.h"
+#include "lib/asserts.h"
+#include "topo/map.h"
+
+#define THERE 7 /* the endpoint of the only node */
+
+static const struct request put = {.op = OP_PUT, .key = {(const uint8_t *)"{a}1", 4}};
+
+static struct map *map_of_one_node(void)
+{
+    const struct map_plan plan = {
+        .initial_cluster = "n1=h:1", .token = "", .shards = 6, .replicas = 1, .vnodes = 16};
+    struct map *map = NULL;
+    struct buf why = {0};
+    ck_assert_int_eq(map_bootstrap(&plan, &map, &why), DKV_OK);
+    return map;
+}
+
+/* With memory for so many allocations; -1: for all. */
+static dkv_err take(struct route *r, const struct map *map, int allocations)
+{
+    struct buf body = {0};
+    map_encode(map, &body);
+    mem_fail_after(allocations);
+    dkv_err err = route_take_map(r, buf_slice(&body));
+    mem_fail_after(-1);
+    buf_fini(&body);
+    ck_assert(err == DKV_OK || err == DKV_NO_MEMORY);
+    route_place(r, slice_str("n1"), THERE);
+    return err;
+}
+
+START_TEST(without_memory_for_the_map_or_the_ring_home_is_asked)
+{
+    struct route route = {0};
+    struct map *map = map_of_one_node();
+    for (int n = 0; take(&route, map, n) != DKV_OK; n++) {
+        ck_assert_int_lt(n, 100);
+        ck_assert_uint_eq(route_epoch(&route), 0);
+        ck_assert_uint_eq(route_find(&route, &put, 0), ROUTE_ANY);
+    }
+    ck_assert_uint_eq(route_epoch(&route), 1);
+    mem_fail_after(0);
+    size_t endpoint = route_find(&route, &put, 0);
+    mem_fail_after(-1);
+    ck_assert_uint_eq(endpoint, ROUTE_ANY);
+    ck_assert_uint_eq(route_find(&route, &put, 0), THERE);
+    route_fini(&route);
+    map_free(map);
+}
+END_TEST
+
+START_TEST(a_ring_is_built_only_for_another_tag_than_was_answered)
+{
+    struct route route = {0};
+    struct map *map = map_of_one_node();
+    route_note(&route, &put, &(struct reply){.shard = 3});
+    route_note(&route, &put, &(struct reply){.err = DKV_LIMIT}); /* before it was routed */
+    route_note(&route, &(struct request){.op = OP_DELETE_PREFIX}, &(struct reply){.shard = 4});
+    ck_assert_int_eq(take(&route, map, -1), DKV_OK);
+    ck_assert_uint_eq(route_find(&route, &(struct request){.op = OP_GET, .key = slice_str("{a}2")}, 0),
+                      THERE);
+    ck_assert_ptr_null(route.ring);
+    ck_assert_uint_eq(route_find(&route, &(struct request){.op = OP_GET, .key = slice_str("{b}1")}, 0),
+                      THERE);
+    ck_assert_ptr_nonnull(route.ring);
+    route_fini(&route);
+    map_free(map);
+}
+END_TEST
+
+START_TEST(a_ring_is_built_anew_only_for_other_points)
+{
+    struct route route = {0};
+    struct map *map = map_of_one_node();
+    ck_assert_int_eq(take(&route, map, -1), DKV_OK);
+    ck_assert_uint_eq(route_find(&route, &put, 0), THERE);
+    const struct ring *first = route.ring;
+    ck_assert_ptr_nonnull(first);
+    map->epoch++;
+    map->vnodes += _i == 1;
+    map->shard_count -= _i == 2;
+    for (int n = 0; take(&route, map, n) != DKV_OK; n++) {
+        ck_assert_ptr_eq(route.ring, first);
+    }
+    ck_assert_ptr_eq(route.ring, _i == 0 ? first : NULL);
+    ck_assert_uint_eq(route_find(&route, &put, 0), THERE);
+    ck_assert(ring_is_of(route.ring, map));
+    route_fini(&route);
+    map_free(map);
+}
+END_TEST
+
+Suite *route_suite(void)
+{
+    Suite *s = suite_create("route");
+    TCase *t = tcase_create("core");
+    tcase_add_test(t, without_memory_for_the_map_or_the_ring_home_is_asked);
+    tcase_add_test(t, a_ring_is_built_only_for_another_tag_than_was_answered);
+    tcase_add_loop_test(t, a_ring_is_built_anew_only_for_other_points, 0, 3);
+    suite_add_tcase(s, t);
+    return s;
+}
