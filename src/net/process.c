@@ -88,8 +88,7 @@ void process_signal_descendants(int number)
     for (const struct dirent *e = readdir(all); e != NULL; e = readdir(all)) {
         uint64_t pid = 0;
         if (text_parse_u64(slice_str(e->d_name), &pid) == DKV_OK &&
-            process_descends((pid_t)pid, self, ticks)) {
-            (void)kill((pid_t)pid, number);
+            process_descends((pid_t)pid, self, ticks) && kill((pid_t)pid, number) == 0) {
             (void)kill((pid_t)pid, SIGCONT);
         }
     }
