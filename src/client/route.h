@@ -6,7 +6,7 @@
  * passes it on, which is what happens without a route, too.
  *
  * The ring of a thousand shards takes 8 MiB, and holds up the caller's loop for some 20 ms. So it is built
- * only for a key of which the last answer has not told the shard: who holds a lock never needs it.
+ * only for a key of which the last answer has not told the shard: `dkvctl lock` never needs it.
  *
  * Nodes are told as endpoints: places in the list of their owner. All-zero is a valid route that knows
  * nothing. */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/route.h"
 #include "lib/asserts.h"
+#include "proto/txn.h"
 #include "topo/map.h"
 
 #define THERE 7 /* the endpoint of the only node */
@@ -58,7 +59,12 @@ START_TEST(a_ring_is_built_only_for_another_tag_than_was_answered)
 {
     struct route route = {0};
     struct map *map = map_of_one_node();
-    route_note(&route, &put, &(struct reply){.shard = 3});
+    struct buf body = {0};
+    txn_put_counts(&body, &(struct txn_counts){.then_ops = 1});
+    txn_put_op(&body, &(struct txn_op){.kind = TXN_GET, .key = put.key});
+    const struct request txn = {.op = OP_TXN, .value = buf_slice(&body)};
+    route_note(&route, _i == 0 ? &put : &txn, &(struct reply){.shard = 3});
+    buf_fini(&body);
     route_note(&route, &put, &(struct reply){.err = DKV_LIMIT}); /* before it was routed */
     route_note(&route, &(struct request){.op = OP_DELETE_PREFIX}, &(struct reply){.shard = 4});
     ck_assert_int_eq(take(&route, map, -1), DKV_OK);
@@ -100,7 +106,7 @@ Suite *route_suite(void)
     Suite *s = suite_create("route");
     TCase *t = tcase_create("core");
     tcase_add_test(t, without_memory_for_the_map_or_the_ring_home_is_asked);
-    tcase_add_test(t, a_ring_is_built_only_for_another_tag_than_was_answered);
+    tcase_add_loop_test(t, a_ring_is_built_only_for_another_tag_than_was_answered, 0, 2);
     tcase_add_loop_test(t, a_ring_is_built_anew_only_for_other_points, 0, 3);
     suite_add_tcase(s, t);
     return s;
