@@ -49,7 +49,8 @@ void route_note(struct route *r, const struct request *req, const struct reply *
 /* True: the request is of one shard and its leader has a part in it. */
 bool route_needs_leader(const struct request *req);
 
-/* The endpoint to ask. Reads that any replica may answer stay at home when it has one. */
+/* The endpoint to ask. Reads that any replica may answer stay at home when it has one. May build the ring;
+ * without memory for that, ROUTE_ANY. */
 size_t route_find(struct route *r, const struct request *req, size_t home);
 
 #endif
