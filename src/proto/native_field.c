@@ -339,8 +339,8 @@ static dkv_err native_refuse_map(struct buf *why)
 /* The first required field that is not among those seen. */
 static dkv_err native_check_missing(const struct native_table *table, uint64_t seen, struct buf *why)
 {
-    for (const struct native_field *f = table->fields; f < table->end; f++, seen >>= 1) {
-        if (f->required && (f->ops & table->ops) != 0 && (seen & 1) == 0) {
+    for (const struct native_field *f = table->fields; f < table->end; f++) {
+        if (f->required && (f->ops & table->ops) != 0 && (seen >> (f - table->fields) & 1) == 0) {
             return native_refuse(DKV_BAD_REQUEST, f, "is missing", why);
         }
     }

@@ -33,7 +33,10 @@ static inline struct pack_head pack_long_head(struct slice in)
     uint8_t type = in.data[0] & 31;
     size_t size = pack_types[type].size;
     struct pack_head head = {.kind = pack_types[type].kind, .bytes = (uint8_t)(1 + size)};
-    for (size_t i = 1; i <= size && i < in.len; i++) {
+    if (in.len < head.bytes) {
+        return head;
+    }
+    for (size_t i = 1; i <= size; i++) {
         head.number = head.number << 8 | in.data[i];
     }
     if (head.kind == PACK_BOOL) {
@@ -95,12 +98,11 @@ struct pack_limits {
     size_t items;
 };
 
-static dkv_err pack_walk(struct pack_scan *scan, struct slice in, const struct pack_limits *limits,
-                         size_t *len)
+static dkv_err pack_walk(struct pack_scan *scan, struct slice in, struct pack_limits limits, size_t *len)
 {
+    ensure(scan->at <= in.len);
     dkv_err err = DKV_MORE;
     while (err == DKV_MORE) {
-        ensure(scan->at <= in.len);
         size_t there = in.len - scan->at;
         if (there == 0) {
             return DKV_MORE;
@@ -111,11 +113,11 @@ static dkv_err pack_walk(struct pack_scan *scan, struct slice in, const struct p
         }
         uint64_t bytes = pack_bytes(head);
         uint64_t children = pack_children(head.kind, head.number);
-        /* Nothing overflows: a head claims below 2^33, and at is below limits->bytes. */
-        if (head.kind == 0 || scan->items + children > limits->items) {
+        /* Nothing overflows: a head claims below 2^33, and at is below limits.bytes. */
+        if (head.kind == 0 || scan->items + children > limits.items) {
             return DKV_MALFORMED;
         }
-        if (scan->at + bytes + children > limits->bytes) {
+        if (scan->at + bytes + children > limits.bytes) {
             return DKV_TOO_LARGE;
         }
         if (there < bytes) {
@@ -136,7 +138,7 @@ static dkv_err pack_walk(struct pack_scan *scan, struct slice in, const struct p
 dkv_err pack_scan(struct pack_scan *scan, struct slice in, size_t max, size_t *len)
 {
     const struct pack_limits limits = {.bytes = max, .items = PACK_ITEMS_MAX};
-    return pack_walk(scan, in, &limits, len);
+    return pack_walk(scan, in, limits, len);
 }
 
 bool pack_next(struct slice *in, struct pack_item *item)
@@ -210,7 +212,7 @@ dkv_err pack_parse(struct pack_doc *doc, struct slice in, const struct pack_valu
     const struct pack_limits limits = {.bytes = in.len, .items = in.len};
     struct pack_scan scan = {0};
     size_t len = 0;
-    if (pack_walk(&scan, in, &limits, &len) != DKV_OK || len != in.len) {
+    if (pack_walk(&scan, in, limits, &len) != DKV_OK || len != in.len) {
         return DKV_MALFORMED;
     }
     /* msgpack_unpack() is called obsolete, but msgpack_unpack_next() would allocate a zone per message. */
