@@ -4,22 +4,12 @@
 #include "base/mem.h"
 #include "client/route.h"
 #include "lib/asserts.h"
+#include "lib/ring_of.h"
 #include "proto/txn.h"
-#include "topo/map.h"
 
 #define THERE 7 /* the endpoint of the only node */
 
 static const struct request put = {.op = OP_PUT, .key = {(const uint8_t *)"{a}1", 4}};
-
-static struct map *map_of_one_node(void)
-{
-    const struct map_plan plan = {
-        .initial_cluster = "n1=h:1", .token = "", .shards = 6, .replicas = 1, .vnodes = 16};
-    struct map *map = NULL;
-    struct buf why = {0};
-    ck_assert_int_eq(map_bootstrap(&plan, &map, &why), DKV_OK);
-    return map;
-}
 
 /* With memory for so many allocations; -1: for all. */
 static dkv_err take(struct route *r, const struct map *map, int allocations)
@@ -31,20 +21,31 @@ static dkv_err take(struct route *r, const struct map *map, int allocations)
     mem_fail_after(-1);
     buf_fini(&body);
     ck_assert(err == DKV_OK || err == DKV_NO_MEMORY);
-    route_place(r, slice_str("n1"), THERE);
     return err;
 }
+
+START_TEST(while_no_node_has_a_place_home_is_asked)
+{
+    struct route route = {0};
+    struct map *map = map_of_one_node(6, 16);
+    ck_assert_int_eq(take(&route, map, -1), DKV_OK);
+    ck_assert_uint_eq(route_find(&route, &put, 0), ROUTE_ANY);
+    route_fini(&route);
+    map_free(map);
+}
+END_TEST
 
 START_TEST(without_memory_for_the_map_or_the_ring_home_is_asked)
 {
     struct route route = {0};
-    struct map *map = map_of_one_node();
+    struct map *map = map_of_one_node(6, 16);
     for (int n = 0; take(&route, map, n) != DKV_OK; n++) {
         ck_assert_int_lt(n, 100);
         ck_assert_uint_eq(route_epoch(&route), 0);
         ck_assert_uint_eq(route_find(&route, &put, 0), ROUTE_ANY);
     }
     ck_assert_uint_eq(route_epoch(&route), 1);
+    route_place(&route, slice_str("n1"), THERE);
     mem_fail_after(0);
     size_t endpoint = route_find(&route, &put, 0);
     mem_fail_after(-1);
@@ -58,7 +59,7 @@ END_TEST
 START_TEST(a_ring_is_built_only_for_another_tag_than_was_answered)
 {
     struct route route = {0};
-    struct map *map = map_of_one_node();
+    struct map *map = map_of_one_node(6, 16);
     struct buf body = {0};
     txn_put_counts(&body, &(struct txn_counts){.then_ops = 1});
     txn_put_op(&body, &(struct txn_op){.kind = TXN_GET, .key = put.key});
@@ -68,6 +69,7 @@ START_TEST(a_ring_is_built_only_for_another_tag_than_was_answered)
     route_note(&route, &put, &(struct reply){.err = DKV_LIMIT}); /* before it was routed */
     route_note(&route, &(struct request){.op = OP_DELETE_PREFIX}, &(struct reply){.shard = 4});
     ck_assert_int_eq(take(&route, map, -1), DKV_OK);
+    route_place(&route, slice_str("n1"), THERE);
     ck_assert_uint_eq(route_find(&route, &(struct request){.op = OP_GET, .key = slice_str("{a}2")}, 0),
                       THERE);
     ck_assert_ptr_null(route.ring);
@@ -82,8 +84,9 @@ END_TEST
 START_TEST(a_ring_is_built_anew_only_for_other_points)
 {
     struct route route = {0};
-    struct map *map = map_of_one_node();
+    struct map *map = map_of_one_node(6, 16);
     ck_assert_int_eq(take(&route, map, -1), DKV_OK);
+    route_place(&route, slice_str("n1"), THERE);
     ck_assert_uint_eq(route_find(&route, &put, 0), THERE);
     const struct ring *first = route.ring;
     ck_assert_ptr_nonnull(first);
@@ -105,6 +108,7 @@ Suite *route_suite(void)
 {
     Suite *s = suite_create("route");
     TCase *t = tcase_create("core");
+    tcase_add_test(t, while_no_node_has_a_place_home_is_asked);
     tcase_add_test(t, without_memory_for_the_map_or_the_ring_home_is_asked);
     tcase_add_loop_test(t, a_ring_is_built_only_for_another_tag_than_was_answered, 0, 2);
     tcase_add_loop_test(t, a_ring_is_built_anew_only_for_other_points, 0, 3);
