@@ -179,6 +179,9 @@ struct dkv_reply {
     uint64_t stale_ms;                /* so long before the answer is missing in it */
 
     struct dkv_call *call; /* the library's */
+
+    uint64_t waits_with; /* lock: the token of its place in the queue; 0: it has none */
+    uint64_t ahead;      /* and how many come before it, the holder among them */
 };
 
 /* Wait for the reply; never NULL. The call may be NULL, as operations return it without memory. */
@@ -258,7 +261,9 @@ struct dkv_write {
     /* put delete incr touch: only if this lock, on the same shard ("{tag}"), is held with that token */
     struct dkv_bytes fence;
     uint64_t fence_token;
-    uint64_t reserved[4];
+
+    bool queue; /* lock: if it is held, take a place among those who wait for it */
+    uint64_t reserved[3];
 };
 
 /* The reply has id and version of the key. delete: DKV_NOT_FOUND. */
@@ -280,7 +285,10 @@ struct dkv_call *dkv_touch(struct dkv *db, struct dkv_bytes key, uint64_t ttl_ms
 /* Take a lock for ttl_ms (up to an hour), which is a lease: the reply's id is its token. Or keep it for
  * another ttl_ms: token is the one that it is held with, else 0. Another's: DKV_CONDITION. Count the time
  * from before the call, and give writes the token as their fence: one that comes too late does nothing then.
- */
+ *
+ * To wait in turn, set how->queue, and at DKV_CONDITION ask again with the reply's waits_with as token, at
+ * least once a second: a place is lost after five. dkv_unlock() gives up a place, too. Keep the lock
+ * without how->queue: a full store refuses those who wait. */
 struct dkv_call *dkv_lock(struct dkv *db, struct dkv_bytes name, uint64_t ttl_ms, uint64_t token,
                           const struct dkv_write *how);
 struct dkv_call *dkv_unlock(struct dkv *db, struct dkv_bytes name, uint64_t token,

@@ -11,6 +11,7 @@
 #define ASK_PREVIOUS BIT(1)
 #define ASK_TTL      BIT(2)
 #define ASK_FENCE    BIT(3)
+#define ASK_QUEUE    BIT(4)
 
 static const struct refusal none;
 static const struct refusal newer = {
@@ -75,7 +76,7 @@ static unsigned ask_given(const struct dkv_write *how)
 {
     return (ask_conditions(how) > 0 ? ASK_IFS : 0) | (how->want_previous ? ASK_PREVIOUS : 0) |
            (how->ttl_ms != 0 || how->keep_ttl ? ASK_TTL : 0) |
-           (how->fence.len > 0 || how->fence_token != 0 ? ASK_FENCE : 0);
+           (how->fence.len > 0 || how->fence_token != 0 ? ASK_FENCE : 0) | (how->queue ? ASK_QUEUE : 0);
 }
 
 static struct refusal ask_check_write(const struct dkv_write *how, unsigned has)
@@ -111,6 +112,7 @@ static struct refusal ask_write(const struct dkv_write *how, unsigned has, struc
     req->ttl_ms = how->keep_ttl ? TTL_KEEP : how->ttl_ms;
     req->fence = ask_slice(how->fence);
     req->number = how->fence_token;
+    req->queue = how->queue;
     return ask_check_write(how, has);
 }
 
@@ -174,7 +176,7 @@ struct dkv_call *dkv_lock(struct dkv *db, struct dkv_bytes name, uint64_t ttl_ms
                           const struct dkv_write *how)
 {
     struct request req = {.op = OP_LOCK, .key = ask_slice(name)};
-    struct refusal wrong = ask_write(how, 0, &req);
+    struct refusal wrong = ask_write(how, ASK_QUEUE, &req);
     req.ttl_ms = ttl_ms;
     req.number = token;
     if (ttl_ms < 1 || ttl_ms > LOCK_TTL_MS_MAX) {

@@ -254,6 +254,10 @@ static dkv_err take_body(struct dkv_call *c, const struct reply *from, struct sl
     if (done && op == OP_INCR) {
         return text_parse_i64(body, &c->reply.number) == DKV_OK ? DKV_OK : DKV_MALFORMED;
     }
+    if (op == OP_LOCK) {
+        c->reply.waits_with = from->version;
+        c->reply.ahead = from->count;
+    }
     c->reply.value = take_bytes(body);
     return DKV_OK;
 }

@@ -162,7 +162,7 @@ void admit_look_at_memory(const struct router *r, struct buf *why)
 
 bool admit_is_new_lock(const struct request *q)
 {
-    return q->op == OP_LOCK && q->number == 0;
+    return q->op == OP_LOCK && (q->number == 0 || q->queue);
 }
 
 uint64_t admit_bytes(const struct request *q)

@@ -19,7 +19,7 @@ bool admit_sizes(struct router_call *call);
 /* The same of one pair, before there is a call. False: why has the sentence. */
 bool admit_fits(const struct router *r, struct slice key, struct slice value, struct buf *why);
 
-bool admit_is_new_lock(const struct request *q); /* one that is kept adds nothing */
+bool admit_is_new_lock(const struct request *q); /* taken or waited for; one that is kept adds nothing */
 
 /* Its answer may have values of the store, and is remembered with them. Bodies are checked ones. */
 bool admit_finds_values(const struct request *q);

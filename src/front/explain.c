@@ -59,7 +59,7 @@ static void explain_lock(struct slice name, uint64_t token, struct buf *why)
 
 static void explain_condition(const struct request *q, const struct state_result *result, struct buf *why)
 {
-    if (q->op == OP_LOCK && q->number == 0) {
+    if (q->op == OP_LOCK && (q->number == 0 || result->count > 0)) {
         buf_put_text(why, "the lock is held by another");
     } else if (q->op == OP_LOCK || q->op == OP_UNLOCK) {
         explain_lock(q->key, q->number, why);

@@ -31,6 +31,7 @@ static struct command keyed_command(const struct request *q)
         .ttl_ms = q->ttl_ms,
         .delta = q->delta,
         .want_previous = q->want_previous,
+        .queue = q->queue,
         .fence = q->fence,
         .number = q->number,
         .token = q->token,

@@ -19,9 +19,10 @@ enum command_part {
     COMMAND_FENCE = 1 << 7,
     COMMAND_NUMBER = 1 << 8,
     COMMAND_TOKEN = 1 << 9,
+    COMMAND_QUEUE = 1 << 10, /* no bytes */
 };
 #define COMMAND_PARTS_1   (COMMAND_ID | COMMAND_KEY | COMMAND_VALUE)
-#define COMMAND_PARTS_ALL ((unsigned)COMMAND_TOKEN * 2 - 1)
+#define COMMAND_PARTS_ALL ((unsigned)COMMAND_QUEUE * 2 - 1)
 
 #define COMMAND_CLIENT (COMMAND_ID | COMMAND_TOKEN) /* what a client adds to each write */
 #define COMMAND_KEYED  (COMMAND_CLIENT | COMMAND_FENCE | COMMAND_NUMBER) /* and to those of one key */
@@ -40,7 +41,7 @@ static const struct {
     [COMMAND_DELETE_PREFIX] = {0, COMMAND_CLIENT | COMMAND_KEY},
     [COMMAND_TXN] = {COMMAND_VALUE, COMMAND_CLIENT},
     [COMMAND_EXPIRE] = {0, 0},
-    [COMMAND_LOCK] = {COMMAND_KEY | COMMAND_TTL, COMMAND_CLIENT | COMMAND_NUMBER},
+    [COMMAND_LOCK] = {COMMAND_KEY | COMMAND_TTL, COMMAND_CLIENT | COMMAND_NUMBER | COMMAND_QUEUE},
     [COMMAND_UNLOCK] = {COMMAND_KEY | COMMAND_NUMBER, COMMAND_CLIENT},
     [COMMAND_HASH] = {0, 0},
     [COMMAND_VERDICT] = {COMMAND_VALUE, 0},
@@ -72,6 +73,7 @@ static unsigned command_parts_of(const struct command *c)
     parts |= c->fence.len > 0 ? COMMAND_FENCE : 0;
     parts |= c->number != 0 ? COMMAND_NUMBER : 0;
     parts |= c->token.len > 0 ? COMMAND_TOKEN : 0;
+    parts |= c->queue ? COMMAND_QUEUE : 0;
     return parts;
 }
 
@@ -245,6 +247,7 @@ static void command_decode_2(struct reader *r, unsigned parts, struct command *c
     c->fence = command_decode_blob(parts & COMMAND_FENCE, r);
     c->number = command_decode_number(parts & COMMAND_NUMBER, r);
     c->token = command_decode_blob(parts & COMMAND_TOKEN, r);
+    c->queue = (parts & COMMAND_QUEUE) != 0;
 }
 
 /* What this version does not know, whatever follows. */

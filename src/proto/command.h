@@ -27,7 +27,7 @@ enum command_op {
     COMMAND_DELETE_PREFIX = 6, /* at most DELETE_PREFIX_KEYS_MAX keys */
     COMMAND_TXN = 7,           /* value is the body, proto/txn.h */
     COMMAND_EXPIRE = 8,        /* keys due at log_time go, at most EXPIRE_KEYS_MAX; by the leader alone */
-    COMMAND_LOCK = 9,          /* key: the lock; ttl_ms; number: 0 take it, else the token it is kept with */
+    COMMAND_LOCK = 9,          /* key: the lock; ttl_ms; number: 0 take it, else the token to go on with */
     COMMAND_UNLOCK = 10,       /* number: its token */
     COMMAND_HASH = 11,         /* every replica hashes its state as of here (shard/drift.h) */
     COMMAND_VERDICT = 12,      /* value: what a majority found (shard/drift.h) */
@@ -45,6 +45,7 @@ struct command {
     uint64_t ttl_ms; /* TTL_NONE, TTL_KEEP, else ms from log_time */
     int64_t delta;
     bool want_previous;
+    bool queue;         /* a lock that is held is waited for */
     struct slice fence; /* the lock that has to be held, with token number */
     uint64_t number;
     struct slice token; /* what it depends on, encoded; empty: nothing */

@@ -88,6 +88,7 @@ struct request {
                                   (PUT alone); LOCK: the lease */
     int64_t delta;             /* INCR */
     bool want_previous;        /* PUT DELETE TOUCH: answer with the value before */
+    bool queue;                /* LOCK: if it is held, wait for it (store/locks.h) */
     struct slice fence;        /* writes of one key: the lock that has to be held, with token number */
     uint64_t number;           /* LOCK UNLOCK, and with fence: the lock's token */
     uint64_t file;             /* READ_SNAPSHOT: the id that came with its first piece; 0: the newest one, */
@@ -126,10 +127,10 @@ struct reply {
                            METRICS: text; READ_SNAPSHOT: a piece */
     uint64_t id;      /* GET, and with DKV_CONDITION: of the key as it is; writes: of this change (log index);
                          READ_SNAPSHOT: of the file */
-    uint64_t version; /* of the key, 1 at creation; 0: there is none */
+    uint64_t version; /* of the key, 1 at creation; 0: there is none; LOCK: the token with which it waits */
     uint64_t ttl_ms;  /* GET: what is left of its time to live, at least 1; 0: it has none */
     uint64_t count;   /* DELETE_PREFIX: keys that went; READ_SNAPSHOT: bytes of the file, with more: that the
-                         node has written of snapshots since its start */
+                         node has written of snapshots since its start; LOCK: how many come before it */
     bool more;        /* DELETE_PREFIX: ask again; READ_SNAPSHOT: it is not written yet, ask again */
     bool repeated;    /* a write: this is the answer to its first copy */
     bool busy;        /* the leader works, but had no room for this copy of a write in time */

@@ -25,6 +25,9 @@ void apply_txn(struct apply *a);
 void apply_lock(struct apply *a);
 void apply_unlock(struct apply *a);
 
+/* The lease that e says is due ends, and the next waiter holds the lock. DKV_NO_MEMORY. */
+dkv_err apply_expire_lock(struct apply *a, const struct due_entry *e) MUST_CHECK;
+
 /* ---- apply_key.c: what more than one kind of command does to a key ----------------------------------- */
 
 /* The record of a key, for apply_change() and apply_remove(); NULL: there is none. */

@@ -1,57 +1,67 @@
-/* apply_lock.c - taking a lock, keeping it and giving it back. */
+/* apply_lock.c - taking a lock, keeping it, giving it back, and the end of its lease. */
 #include "store/apply_internal.h"
 
-static struct due_entry apply_lock_due(const struct apply *a, uint64_t time)
+/* When its holder's lease ends; 0: it is free. */
+static uint64_t apply_lease_end(const struct apply *a, struct slice name)
 {
-    return (struct due_entry){.time = time, .table = STATE_LOCKS, .key = a->c->key};
+    const struct record *r = tree_find(a->s->locks, name);
+    return r == NULL ? 0 : r->expires;
 }
 
 /* Whose it is; 0: nobody's. */
-static uint64_t apply_holder(const struct apply *a)
+static uint64_t apply_holder(const struct apply *a, struct slice name)
 {
-    const struct record *r = tree_find(a->s->locks, a->c->key);
+    const struct record *r = tree_find(a->s->locks, name);
     return r == NULL ? 0 : r->id;
 }
 
-static void apply_take(struct apply *a, uint64_t expires)
+/* What is due follows a change of the lock, whose lease was to end then. The name may be that of its entry
+ * there. DKV_NO_MEMORY. */
+static dkv_err apply_lock_due(struct apply *a, struct slice name, uint64_t before)
 {
-    a->out->err = locks_take(a->s->locks, a->c->key, a->index, expires, &a->out->id);
-    if (a->out->err == DKV_OK) {
-        struct due_entry e = apply_lock_due(a, expires);
-        a->out->err = due_add(a->s->due, &e);
+    const struct record *r = tree_find(a->s->locks, name);
+    if (r != NULL && r->expires == before) {
+        return DKV_OK;
     }
+    if (before != 0) {
+        due_del(a->s->due, &(struct due_entry){before, STATE_LOCKS, name});
+    }
+    return r == NULL ? DKV_OK
+                     : due_add(a->s->due, &(struct due_entry){r->expires, STATE_LOCKS, record_key(r)});
 }
 
-static void apply_keep(struct apply *a, uint64_t expires)
+static dkv_err apply_drop(struct apply *a, struct slice name, uint64_t token)
 {
-    uint64_t until = 0;
-    a->out->err = locks_keep(a->s->locks, a->c->key, a->c->number, expires, &until);
-    a->out->id = apply_holder(a);
-    if (a->out->err == DKV_OK && until != expires) {
-        struct due_entry before = apply_lock_due(a, until);
-        struct due_entry after = apply_lock_due(a, expires);
-        due_del(a->s->due, &before);
-        a->out->err = due_add(a->s->due, &after);
-    }
+    uint64_t before = apply_lease_end(a, name);
+    dkv_err err = locks_drop(a->s->locks, name, token, a->now);
+    return err == DKV_OK ? apply_lock_due(a, name, before) : err;
 }
 
 void apply_lock(struct apply *a)
 {
-    uint64_t expires = apply_expires(a, NULL, a->c->ttl_ms);
-    if (a->c->number == 0) {
-        apply_take(a, expires);
-    } else {
-        apply_keep(a, expires);
-    }
+    const struct command *c = a->c;
+    const struct lock_ask ask = {.name = c->key,
+                                 .token = c->number == 0 ? a->index : c->number,
+                                 .now = a->now,
+                                 .lease_ends = apply_expires(a, NULL, c->ttl_ms),
+                                 .place_ends = apply_expires(a, NULL, LOCK_PLACE_MS),
+                                 .may_wait = c->queue};
+    uint64_t before = apply_lease_end(a, c->key);
+    dkv_err err = c->number == 0 ? locks_take(a->s->locks, &ask, &a->out->count)
+                                 : locks_keep(a->s->locks, &ask, &a->out->count);
+    a->out->err = err == DKV_OK ? apply_lock_due(a, c->key, before) : err;
+    a->out->id = apply_holder(a, c->key);
+    a->out->version = a->out->count > 0 ? ask.token : 0;
 }
 
 void apply_unlock(struct apply *a)
 {
-    uint64_t until = 0;
-    a->out->err = locks_drop(a->s->locks, a->c->key, a->c->number, &until);
-    a->out->id = a->out->err == DKV_OK ? a->index : apply_holder(a);
-    if (a->out->err == DKV_OK) {
-        struct due_entry e = apply_lock_due(a, until);
-        due_del(a->s->due, &e);
-    }
+    a->out->err = apply_drop(a, a->c->key, a->c->number);
+    a->out->id = a->out->err == DKV_OK ? a->index : apply_holder(a, a->c->key);
+}
+
+dkv_err apply_expire_lock(struct apply *a, const struct due_entry *e)
+{
+    ensure(apply_lease_end(a, e->key) == e->time);
+    return apply_drop(a, e->key, apply_holder(a, e->key));
 }

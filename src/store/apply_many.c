@@ -25,19 +25,6 @@ void apply_delete_prefix(struct apply *a)
     a->out->id = a->out->count > 0 ? a->index : 0;
 }
 
-static dkv_err apply_expire_lock(struct apply *a, const struct due_entry *e)
-{
-    const struct record *r = tree_find(a->s->locks, e->key);
-    uint64_t until;
-    ensure(r != NULL);
-    dkv_err err = locks_drop(a->s->locks, e->key, r->id, &until);
-    if (err == DKV_OK) {
-        ensure(until == e->time);
-        due_del(a->s->due, e);
-    }
-    return err;
-}
-
 static dkv_err apply_expire_key(struct apply *a, const struct due_entry *e)
 {
     const struct record *r = apply_look(a, e->key);

@@ -25,19 +25,20 @@ void state_free(struct state *s); /* NULL is fine; no view may be out */
 struct state_result {
     /* DKV_OK; nothing changed but the index: DKV_NOT_FOUND (delete or touch of a missing key),
      * DKV_WRONG_SHARD, DKV_TOO_LARGE, DKV_BAD_REQUEST (empty key, a body or token that is none, a lease out
-     * of bounds), DKV_CONDITION, DKV_NOT_A_NUMBER, DKV_TOO_LATE, DKV_LIMIT (no room for one more client,
-     * answer or lock), DKV_UNSUPPORTED (no command for a shard: the node stops); DKV_NO_MEMORY: not even the
-     * index changed. A command of version 1 in a state that saw no other then changed nothing at all; else it
-     * may be done in part, and the state is of no use any more. */
+     * of bounds), DKV_CONDITION (but a lock's queue may have), DKV_NOT_A_NUMBER, DKV_TOO_LATE, DKV_LIMIT (no
+     * room for one more client, answer or lock), DKV_UNSUPPORTED (no command for a shard: the node stops);
+     * DKV_NO_MEMORY: not even the index changed. A command of version 1 in a state that saw no other then
+     * changed nothing at all; else it may be done in part, and the state is of no use any more. */
     dkv_err err;
     /* The index, when something changed; touch: of the key, which it leaves as it is; lock: its token; with
      * DKV_CONDITION: of the key as it is, or the token of the lock's holder; 0: none. */
     uint64_t id;
-    uint64_t version;   /* of the key after it: 1 at creation, +1 per change; with DKV_CONDITION as it is */
+    uint64_t version;   /* of the key after it: 1 at creation, +1 per change; with DKV_CONDITION as it is;
+                           lock: the token with which it waits, 0: it does not */
     struct slice value; /* if it was wanted: the value before, and with DKV_CONDITION the one that is there;
                            incr: the sum; txn: results (proto/txn.h). Valid until the next call that changes
                            the state */
-    uint64_t count;     /* delete prefix, expire: keys (and locks) that went */
+    uint64_t count;     /* delete prefix, expire: keys (and locks) that went; lock: claims before it */
     bool more;          /* and there are more of them */
     bool repeated;      /* a copy of a write that was applied before: this is its answer, nothing changed */
 };

@@ -560,7 +560,7 @@ static void seed_apply(struct state *s, uint64_t index, struct command c)
     c.version = 2;
     c.log_time = index;
     state_apply(s, index, &c, &out);
-    ensure(out.err == DKV_OK);
+    ensure(out.err == (c.queue ? DKV_CONDITION : DKV_OK));
 }
 
 /* Of a shard with something in every table. */
@@ -577,6 +577,7 @@ static void seed_tables_snapshot(const struct ring *ring, const struct snapshot_
     seed_apply(s, 2,
                (struct command){.op = COMMAND_INCR, .key = slice_str("n"), .token = buf_slice(&encoded)});
     seed_apply(s, 3, (struct command){.op = COMMAND_LOCK, .key = slice_str("l"), .ttl_ms = 9});
+    seed_apply(s, 4, (struct command){.op = COMMAND_LOCK, .key = slice_str("l"), .ttl_ms = 9, .queue = true});
     struct state_view *view = state_view_open(s);
     ensure(view != NULL);
     store_snapshot(snapshot_writer_new(head, view, (struct slice){0}));

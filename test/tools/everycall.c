@@ -167,7 +167,7 @@ static void tell_of_locks(struct dkv *db)
     check(r->error == DKV_OK && token > 0, "lock", r);
     dkv_free(r);
     r = dkv_wait(dkv_lock(db, name, 60000, 0, NULL));
-    check(r->error == DKV_CONDITION, "lock what is held", r);
+    check(r->error == DKV_CONDITION && r->waits_with == 0, "lock what is held", r);
     dkv_free(r);
     r = dkv_wait(dkv_lock(db, name, 60000, token, NULL));
     check(r->error == DKV_OK && r->id == token, "keep a lock", r);
@@ -182,6 +182,24 @@ static void tell_of_locks(struct dkv *db)
     r = dkv_wait(dkv_put(db, dkv_str("{s}fenced"), dkv_str("v"), &fenced));
     check(r->error == DKV_CONDITION, "a fenced put without the lock", r);
     dkv_free(r);
+}
+
+static void tell_of_a_queue(struct dkv *db)
+{
+    const struct dkv_bytes name = dkv_str("queue");
+    const struct dkv_write in_turn = {.queue = true};
+    const struct dkv_reply *first = dkv_wait(dkv_lock(db, name, 60000, 0, &in_turn));
+    check(first->error == DKV_OK && first->waits_with == 0, "a free lock", first);
+    const struct dkv_reply *second = dkv_wait(dkv_lock(db, name, 60000, 0, &in_turn));
+    check(second->error == DKV_CONDITION && second->waits_with > first->id && second->ahead == 1, "wait",
+          second);
+    dkv_free(dkv_wait(dkv_unlock(db, name, first->id, NULL)));
+    const struct dkv_reply *r = dkv_wait(dkv_lock(db, name, 60000, second->waits_with, &in_turn));
+    check(r->error == DKV_OK && r->id == second->waits_with, "its turn", r);
+    dkv_free(dkv_wait(dkv_unlock(db, name, r->id, NULL)));
+    dkv_free(r);
+    dkv_free(second);
+    dkv_free(first);
 }
 
 /* ---- every call --------------------------------------------------------------------------------------- */
@@ -313,6 +331,7 @@ int main(int argc, char **argv)
         tell_of_ranges(db);
         tell_of_events(db);
         tell_of_locks(db);
+        tell_of_a_queue(db);
     } else if (strcmp(what, "each") == 0) {
         tell_of_each(db, number);
     } else if (strcmp(what, "count") == 0) {

@@ -325,7 +325,7 @@ START_TEST(what_an_operation_would_pass_over_is_refused)
         refused(dkv_get(db, k, &reads[i]), DKV_BAD_REQUEST);
         refused(dkv_scan(db, NULL, &reads[i]), DKV_BAD_REQUEST);
     }
-    const struct dkv_write writes[] = {{.reserved = {0, 0, 0, 1}},
+    const struct dkv_write writes[] = {{.reserved = {0, 0, 1}},
                                        {.if_absent = true, .if_id = 1},
                                        {.ttl_ms = 1, .keep_ttl = true},
                                        {.ttl_ms = UINT64_MAX},
@@ -338,6 +338,7 @@ START_TEST(what_an_operation_would_pass_over_is_refused)
     refused(dkv_cas(db, k, 1, k, &(struct dkv_write){.if_version = 1}), DKV_BAD_REQUEST);
     refused(dkv_lock(db, k, 1, 0, &(struct dkv_write){.fence = k, .fence_token = 1}), DKV_BAD_REQUEST);
     refused(dkv_lock(db, k, 0, 0, NULL), DKV_BAD_REQUEST);
+    refused(dkv_put(db, k, k, &(struct dkv_write){.queue = true}), DKV_BAD_REQUEST);
     const struct dkv_compare compares[] = {{.what = DKV_IF_PRESENT, .key = k, .number = 7},
                                            {.what = DKV_IF_VERSION, .key = k, .value = k}};
     for (size_t i = 0; i < sizeof compares / sizeof compares[0]; i++) {

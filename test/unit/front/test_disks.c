@@ -135,6 +135,9 @@ START_TEST(below_the_floor_a_lock_can_be_kept_but_none_taken)
     ck_assert_int_eq(a.reply.err, DKV_OK);
     ask(world, 1, &(struct request){.op = OP_LOCK, .key = slice_str("m"), .ttl_ms = 60000}, &a);
     ck_assert_int_eq(a.reply.err, DKV_NO_SPACE);
+    lock.queue = true; /* as a waiter asks again */
+    ask(world, 1, &lock, &a);
+    ck_assert_int_eq(a.reply.err, DKV_NO_SPACE);
 }
 END_TEST
 

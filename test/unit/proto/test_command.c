@@ -136,6 +136,11 @@ static const struct {
      "010000006c"
      "983a000000000000"
      "0800000000000000"},
+    {{.version = 2, .op = COMMAND_LOCK, .key = {(const uint8_t *)"l", 1}, .ttl_ms = 15000, .queue = true},
+     "02091204"
+     "0000000000000000"
+     "010000006c"
+     "983a000000000000"},
     {{.version = 2, .op = COMMAND_UNLOCK, .key = {(const uint8_t *)"l", 1}, .number = 8},
      "020a0201"
      "0000000000000000"
@@ -163,6 +168,7 @@ static void check_same(const struct command *a, const struct command *b)
     ck_assert_uint_eq(a->ttl_ms, b->ttl_ms);
     ck_assert_int_eq(a->delta, b->delta);
     ck_assert(a->want_previous == b->want_previous);
+    ck_assert(a->queue == b->queue);
     ck_assert(slice_eq(a->fence, b->fence));
     ck_assert_uint_eq(a->number, b->number);
     ck_assert(slice_eq(a->token, b->token));
@@ -282,6 +288,10 @@ static const struct {
      "010000006b",
      DKV_UNSUPPORTED}, /* operation */
     {"02010204"
+     "0000000000000000"
+     "010000006b",
+     DKV_MALFORMED}, /* a put waits in no queue */
+    {"02010208"
      "0000000000000000"
      "010000006b",
      DKV_UNSUPPORTED}, /* flag */
@@ -419,6 +429,7 @@ static struct command random_command(struct rng *rng, const uint8_t *noise, size
     c.fence = (which & 16) != 0 ? random_slice(rng, noise, noise_len) : slice_of(NULL, 0);
     c.number = (which & 32) != 0 || c.fence.len > 0 ? random_number(rng) : 0;
     c.token = (which & 64) != 0 ? random_slice(rng, noise, noise_len) : slice_of(NULL, 0);
+    c.queue = (which & 384) == 384;
     return c;
 }
 

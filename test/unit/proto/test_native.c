@@ -65,6 +65,7 @@ static void random_terms(struct rng *rng, struct request *req)
     }
     if (req->op == OP_LOCK) {
         req->ttl_ms = 1 + random_up_to(rng, LOCK_TTL_MS_MAX - 1);
+        req->queue = random_bool(rng);
     }
 }
 
@@ -193,6 +194,7 @@ static void check_same_request(const struct request *a, const struct request *b)
     ck_assert_uint_eq(a->ttl_ms, b->ttl_ms);
     ck_assert_int_eq(a->delta, b->delta);
     ck_assert(a->want_previous == b->want_previous);
+    ck_assert(a->queue == b->queue);
     ck_assert(slice_eq(a->fence, b->fence));
     ck_assert_uint_eq(a->number, b->number);
     ck_assert_uint_eq(a->file, b->file);
@@ -505,6 +507,8 @@ static const struct {
      "[4 0 1 'lock {2 'key #6c 'ttl_ms 15000"},
     {{.op = OP_LOCK, .key = {(const uint8_t *)"l", 1}, .ttl_ms = 15000, .number = 9},
      "[4 0 1 'lock {3 'key #6c 'ttl_ms 15000 'lock_token 9"},
+    {{.op = OP_LOCK, .key = {(const uint8_t *)"l", 1}, .ttl_ms = 15000, .queue = true},
+     "[4 0 1 'lock {3 'key #6c 'ttl_ms 15000 'queue true"},
     {{.op = OP_UNLOCK, .key = {(const uint8_t *)"l", 1}, .number = 9},
      "[4 0 1 'unlock {2 'key #6c 'lock_token 9"},
     {{.op = OP_SCAN, .from = {(const uint8_t *)"a", 1}, .to = {(const uint8_t *)"b", 1}, .reverse = true},

@@ -319,6 +319,46 @@ START_TEST(a_lock_is_taken_kept_and_given_back_by_its_token_alone)
 }
 END_TEST
 
+START_TEST(waiters_have_the_lock_in_turn_when_it_is_given_back_or_its_lease_ends)
+{
+    enum { PLACE = LOCK_PLACE_MS + 1, LATE = 130 + PLACE };
+    static const struct {
+        enum command_op op;
+        uint64_t time, number;
+        bool queue;
+        dkv_err err;
+        uint64_t id, waits_with, ahead, next;
+    } steps[] = {
+        {COMMAND_LOCK, 10, 0, true, DKV_OK, 1, 0, 0, 111},
+        {COMMAND_LOCK, 20, 0, true, DKV_CONDITION, 1, 2, 1, 111},
+        {COMMAND_LOCK, 30, 0, true, DKV_CONDITION, 1, 3, 2, 111},
+        {COMMAND_LOCK, 40, 0, true, DKV_CONDITION, 1, 4, 3, 111},
+        {COMMAND_LOCK, 50, 0, true, DKV_CONDITION, 1, 5, 4, 111},
+        {COMMAND_UNLOCK, 60, 3, false, DKV_OK, 6, 0, 0, 111}, /* one gives up */
+        {COMMAND_UNLOCK, 70, 1, false, DKV_OK, 7, 0, 0, 20 + PLACE},
+        {COMMAND_LOCK, 80, 0, false, DKV_CONDITION, 2, 0, 0, 20 + PLACE}, /* the first is back at once */
+        {COMMAND_LOCK, 90, 2, false, DKV_OK, 2, 0, 0, 191},
+        {COMMAND_LOCK, 100, 3, true, DKV_CONDITION, 2, 0, 0, 191},
+        {COMMAND_LOCK, 130, 5, false, DKV_CONDITION, 2, 5, 2, 191},
+        {COMMAND_EXPIRE, 40 + PLACE, 0, false, DKV_OK, 12, 0, 0, LATE}, /* 4 has not asked again */
+        {COMMAND_EXPIRE, LATE, 0, false, DKV_OK, 13, 0, 0, UINT64_MAX},
+    };
+    struct slice name = slice_str("name");
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        struct state_result r = apply((struct command){.op = steps[i].op,
+                                                       .log_time = steps[i].time,
+                                                       .key = name,
+                                                       .number = steps[i].number,
+                                                       .queue = steps[i].queue,
+                                                       .ttl_ms = 100});
+        ck_assert_msg(r.err == steps[i].err && r.version == steps[i].waits_with, "step %zu", i);
+        ck_assert_msg(r.id == steps[i].id && r.count == (steps[i].op == COMMAND_EXPIRE ? 1 : steps[i].ahead),
+                      "step %zu", i);
+        ck_assert_msg(state_next_expiry(s) == steps[i].next, "step %zu", i);
+    }
+}
+END_TEST
+
 START_TEST(a_fenced_write_is_done_only_while_its_token_holds_the_lock)
 {
     static const enum command_op ops[] = {COMMAND_PUT, COMMAND_INCR, COMMAND_TOUCH, COMMAND_DELETE};
@@ -659,6 +699,7 @@ Suite *apply_suite(void)
     tcase_add_test(t, the_sum_of_a_json_number_is_one);
     tcase_add_test(t, an_incr_answers_with_the_sum_alone_also_if_the_value_before_is_wanted);
     tcase_add_test(t, a_lock_is_taken_kept_and_given_back_by_its_token_alone);
+    tcase_add_test(t, waiters_have_the_lock_in_turn_when_it_is_given_back_or_its_lease_ends);
     tcase_add_test(t, a_fenced_write_is_done_only_while_its_token_holds_the_lock);
     tcase_add_test(t, a_key_lock_or_fence_of_another_shard_is_refused_and_so_is_one_without_bytes);
     tcase_add_test(t, a_repeated_write_is_answered_as_it_was_and_changes_nothing);
