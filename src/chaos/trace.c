@@ -387,8 +387,14 @@ static void trace_end_lock(struct tracer *t, uint64_t now)
         struct json *line = trace_line(t, took ? "lock" : "unlock", buf_slice(&t->key));
         json_set(line, "id", json_new_number(token));
         json_set(line, "ttl", json_new_number(1000 * t->trace->lease_ms));
+        if (took && t->place != 0) {
+            json_set(line, "index", json_new_number(rep->index));
+        }
         trace_set_times(line, t, now, outcome);
         trace_write(t->trace, line);
+    }
+    if (rep->err == DKV_OK || rep->err == DKV_CONDITION) {
+        t->place = rep->version;
     }
     t->spent = took ? t->spent : token;
     t->fence = took && rep->err == DKV_OK ? token : 0;

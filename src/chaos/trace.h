@@ -88,6 +88,7 @@ struct tracer {
     struct token began;   /* watch: where it begins */
     struct buf cursor;    /* watch: where it is */
     uint64_t fence;       /* 0: does not hold the lock */
+    uint64_t place;       /* the token with which it waits for the lock; 0: it does not */
     uint64_t spent;       /* the last token it gave back; 0: none */
     int64_t delta;        /* incr; transfer: the amount */
     uint64_t ids[2];      /* transfer: of the accounts as read */

@@ -166,6 +166,16 @@ static uint64_t trace_ttl(struct tracer *t)
     return t->trace->ttl_ms >> rng_below(&t->trace->rng, 8);
 }
 
+/* One take in four waits in the queue; the others try their luck beside it. */
+static void trace_make_lock(struct tracer *t, bool takes)
+{
+    struct request *q = &t->call.request;
+    trace_lock_name(t->trace, &t->key);
+    q->number = takes ? t->place : t->fence;
+    q->ttl_ms = takes ? t->trace->lease_ms : 0;
+    q->queue = takes && (t->place != 0 || rng_below(&t->trace->rng, 4) == 0);
+}
+
 static void trace_make_fenced(struct tracer *t)
 {
     struct request *q = &t->call.request;
@@ -260,9 +270,7 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
         break;
     case TRACE_LOCK:
     case TRACE_UNLOCK:
-        trace_lock_name(tr, &t->key);
-        q->number = t->fence;
-        q->ttl_ms = kind == TRACE_LOCK ? tr->lease_ms : 0;
+        trace_make_lock(t, kind == TRACE_LOCK);
         break;
     case TRACE_FENCED:
         trace_make_fenced(t);

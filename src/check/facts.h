@@ -21,7 +21,7 @@ enum fact_kind {
     FACT_READ,  /* one key, read alone; id 0: it was missing */
     FACT_ITEM,  /* one key of a page; group: which page */
     FACT_EVENT, /* one event of a watch; MODEL_MISSING: the key went */
-    FACT_LOCK,  /* a lock was taken; id: its token, lease: for how long */
+    FACT_LOCK,  /* a lock was taken; id: its token, lease: for how long; index: if it was waited for */
     FACT_UNLOCK, /* a lock with that token was given back, or may have been */
 };
 

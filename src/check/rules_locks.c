@@ -90,13 +90,14 @@ static void locks_check_holders(struct rules *r, const uint32_t *all, uint32_t n
     }
 }
 
-/* A write that passed with a token though the lock had been taken anew before it, in the same log. */
+/* A write that passed with a token though the lock had been taken anew before it, in the same log. A waiter
+ * has its token earlier than the lock. */
 static void locks_check_fence(struct rules *r, const struct fact *write, const uint32_t *all, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
         const struct fact *f = facts_get(r->facts, all[i]);
         if (f->kind == FACT_LOCK && f->key == write->fence && f->id > write->fence_token &&
-            f->id < write->id) {
+            f->id < write->id && f->index < write->id) {
             struct buf *out = rules_break(r, "fence", f->line, write->line);
             if (out != NULL) {
                 buf_printf(out, "the write of ");
