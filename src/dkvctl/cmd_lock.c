@@ -1,6 +1,6 @@
 /* cmd_lock.c - lock: run a program while holding a lock.
  *
- *   take it, with patience -> run the program, keep the lock at a third of its lease -> give it back
+ *   wait in its queue -> run the program, keep the lock at a third of its lease -> give it back
  *
  * The lease is counted from the moment a request was sent, on this machine's clock, and log time runs no
  * faster than that: so when it is over here it may still be held there, but never the other way round. Then,
@@ -26,35 +26,55 @@
 #define LOCK_TTL_MS_MIN 1000u
 #define TICK_MS         50u
 #define AGAIN_MS_MIN    50u
+#define AGAIN_MS_EACH   20u /* for each one that is ahead */
 #define AGAIN_MS_MAX    1000u
+
+static const int lock_signals[] = {SIGINT, SIGTERM, SIGHUP};
+#define LOCK_SIGNALS (sizeof lock_signals / sizeof lock_signals[0])
 
 struct holder {
     struct ctl *ctl;
     struct slice name;
     uint64_t ttl_ms;
     uint64_t wait_ms;
-    uint64_t token;
+    uint64_t token;         /* that holds it, or waits; 0: neither */
     uint64_t held_until_us; /* by this machine's clock */
     uint64_t keep_at_us;    /* when to ask for more */
     uint64_t sent_us;
+    int ended_by; /* the signal that came while it waited; 0: none */
     bool asking;
     bool is_lost;
     struct client_call call;
     uv_timer_t tick;
-    uv_signal_t signals[3];
+    uv_signal_t signals[LOCK_SIGNALS];
     unsigned handles; /* not closed yet */
     struct child child;
 };
 
-/* ---- taking ------------------------------------------------------------------------------------------- */
+/* ---- taking, and giving back --------------------------------------------------------------------------- */
 
-static void lock_pause(struct ctl *ctl, uint64_t ms)
+static bool lock_minds(int number)
 {
-    uint64_t end = session_now_us() + ms * 1000;
-    while (session_now_us() < end) {
-        uv_sleep(10);
-        uv_run(session_loop(ctl), UV_RUN_NOWAIT);
+    return number != SIGHUP || !process_is_nohup();
+}
+
+/* Asleep, for a thousand may wait on one machine. Returns the signal that has ended it, or 0. */
+static int lock_pause(struct ctl *ctl, uint64_t ms)
+{
+    const struct timespec pause = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
+    sigset_t ends;
+    sigset_t before;
+    sigemptyset(&ends);
+    for (size_t i = 0; i < LOCK_SIGNALS; i++) {
+        if (lock_minds(lock_signals[i])) {
+            sigaddset(&ends, lock_signals[i]);
+        }
     }
+    pthread_sigmask(SIG_BLOCK, &ends, &before);
+    int number = sigtimedwait(&ends, NULL, &pause);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    uv_run(session_loop(ctl), UV_RUN_NOWAIT);
+    return number > 0 ? number : 0;
 }
 
 static int lock_refused(const struct reply *rep)
@@ -62,7 +82,11 @@ static int lock_refused(const struct reply *rep)
     if (rep->err != DKV_CONDITION) {
         return out_failed("lock", rep);
     }
-    out_error("lock: it is held by another, with token %" PRIu64, rep->id);
+    char waiting[48] = "";
+    if (rep->count > 1) {
+        snprintf(waiting, sizeof waiting, "; waiting before this: %" PRIu64, rep->count - 1);
+    }
+    out_error("lock: it is held by another, with token %" PRIu64 "%s", rep->id, waiting);
     return err_exit_code(DKV_CONDITION);
 }
 
@@ -72,18 +96,35 @@ static void lock_note_held(struct holder *h)
     h->keep_at_us = h->sent_us + h->ttl_ms * 1000 / 3;
 }
 
-/* Is it still ours? Asked with an identity of its own: answers to those of --request-id are remembered. */
+/* Ask with an identity of its own: answers to those of --request-id are remembered, and a second run would
+ * take them for those of its own questions. */
+static dkv_err lock_ask_anew(struct holder *h, struct request *req, struct reply *rep)
+{
+    struct write_id next = h->ctl->request_id;
+    h->ctl->request_id = (struct write_id){0};
+    session_renew(h->ctl); /* the question before may have taken most of --timeout */
+    h->sent_us = session_now_us();
+    dkv_err err = session_call(h->ctl, req, rep);
+    h->ctl->request_id = next;
+    return err;
+}
+
+/* The lock, or the place. It ends by itself if this fails: then the next one waits for that. */
+static void lock_give_back(struct holder *h)
+{
+    struct request req = {.op = OP_UNLOCK, .key = h->name, .number = h->token};
+    struct reply rep;
+    if (lock_ask_anew(h, &req, &rep) != DKV_OK) {
+        out_note(h->ctl, "lock: it could not be given back and ends by itself: %s", err_text(rep.err));
+    }
+}
+
+/* Is it still ours? */
 static int lock_confirm(struct holder *h)
 {
     struct request req = {.op = OP_LOCK, .key = h->name, .ttl_ms = h->ttl_ms, .number = h->token};
-    struct write_id next = h->ctl->request_id;
     struct reply rep;
-    h->ctl->request_id = (struct write_id){0};
-    session_renew(h->ctl); /* the first question may have taken most of --timeout */
-    h->sent_us = session_now_us();
-    dkv_err err = session_call(h->ctl, &req, &rep);
-    h->ctl->request_id = next;
-    if (err != DKV_OK) {
+    if (lock_ask_anew(h, &req, &rep) != DKV_OK) {
         return out_failed("lock", &rep);
     }
     lock_note_held(h);
@@ -94,33 +135,65 @@ static int lock_confirm(struct holder *h)
     return CTL_GO;
 }
 
-/* CTL_GO: it is ours. */
-static int lock_take(struct holder *h)
+/* Nobody tells a waiter that it is its turn: it asks the sooner, the fewer are ahead and the more lately the
+ * queue has moved. One that has no place, as too many wait, asks seldom. */
+static uint64_t lock_again_ms(uint64_t ahead, uint64_t still_ms)
 {
-    struct request req = {.op = OP_LOCK, .key = h->name, .ttl_ms = h->ttl_ms};
+    if (ahead == 0 || ahead > AGAIN_MS_MAX / AGAIN_MS_EACH) {
+        return AGAIN_MS_MAX;
+    }
+    uint64_t ms = ahead * AGAIN_MS_EACH + still_ms / 8;
+    return ms < AGAIN_MS_MAX ? ms : AGAIN_MS_MAX;
+}
+
+/* Ask until it is ours, something fails, a signal comes, or --wait is over. */
+static dkv_err lock_wait(struct holder *h, struct reply *rep)
+{
     struct rng rng = {session_now_us()};
-    struct reply rep;
-    uint64_t patience_us = session_now_us() + h->wait_ms * 1000;
-    for (uint64_t again_ms = AGAIN_MS_MIN;;
-         again_ms = again_ms * 2 < AGAIN_MS_MAX ? again_ms * 2 : AGAIN_MS_MAX) {
+    uint64_t moved_us = session_now_us();
+    uint64_t patience_us = moved_us + h->wait_ms * 1000;
+    for (uint64_t ahead = 0;; ahead = rep->count) {
+        struct request req = {
+            .op = OP_LOCK, .key = h->name, .ttl_ms = h->ttl_ms, .number = h->token, .queue = h->wait_ms > 0};
         session_renew(h->ctl);
         h->sent_us = session_now_us();
-        dkv_err err = session_call(h->ctl, &req, &rep);
-        if (err == DKV_OK) {
-            h->token = rep.id;
-            lock_note_held(h);
-            bool is_old =
-                rep.repeated || session_now_us() >= h->keep_at_us; /* of its lease little may be left */
-            return is_old ? lock_confirm(h) : CTL_GO;
+        dkv_err err = session_call(h->ctl, &req, rep);
+        bool waits = err == DKV_CONDITION && rep->count > 0; /* a put's answer has a version, too */
+        h->token = err == DKV_OK ? rep->id : waits ? rep->version : 0;
+        if (err == DKV_CONDITION && req.number != 0 && h->token == 0) {
+            continue; /* its place is lost, and the lock may be free */
         }
         uint64_t now_us = session_now_us();
         if (err != DKV_CONDITION || now_us >= patience_us) {
-            return lock_refused(&rep);
+            return err;
         }
+        moved_us = rep->count == ahead ? moved_us : now_us;
         uint64_t left_ms = (patience_us - now_us) / 1000 + 1;
-        uint64_t pause_ms = rng_spread(&rng, again_ms);
-        lock_pause(h->ctl, pause_ms < left_ms ? pause_ms : left_ms);
+        uint64_t pause_ms = rng_spread(&rng, lock_again_ms(rep->count, (now_us - moved_us) / 1000));
+        h->ended_by = lock_pause(h->ctl, pause_ms < left_ms ? pause_ms : left_ms);
+        if (h->ended_by != 0) {
+            return DKV_CONDITION;
+        }
     }
+}
+
+/* CTL_GO: it is ours. */
+static int lock_take(struct holder *h)
+{
+    struct reply rep;
+    if (lock_wait(h, &rep) != DKV_OK) {
+        int code = h->ended_by != 0 ? 128 + h->ended_by : lock_refused(&rep);
+        if (h->token != 0) {
+            lock_give_back(h);
+        }
+        if (h->ended_by != 0) {
+            (void)raise(h->ended_by);
+        }
+        return code;
+    }
+    lock_note_held(h);
+    bool is_old = rep.repeated || session_now_us() >= h->keep_at_us; /* of its lease little may be left */
+    return is_old ? lock_confirm(h) : CTL_GO;
 }
 
 /* ---- holding ------------------------------------------------------------------------------------------ */
@@ -185,12 +258,11 @@ static void lock_on_signal(uv_signal_t *handle, int number)
 
 static void lock_watch_signals(struct holder *h, uv_loop_t *loop)
 {
-    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+    for (size_t i = 0; i < LOCK_SIGNALS; i++) {
         uv_signal_init(loop, &h->signals[i]);
         h->signals[i].data = h;
-        if (numbers[i] != SIGHUP || !process_is_nohup()) {
-            uv_signal_start(&h->signals[i], lock_on_signal, numbers[i]);
+        if (lock_minds(lock_signals[i])) {
+            uv_signal_start(&h->signals[i], lock_on_signal, lock_signals[i]);
         }
         h->handles++;
     }
@@ -205,7 +277,7 @@ static void lock_on_closed(uv_handle_t *handle)
 static void lock_close(struct holder *h)
 {
     uv_close((uv_handle_t *)&h->tick, lock_on_closed);
-    for (size_t i = 0; i < sizeof h->signals / sizeof h->signals[0]; i++) {
+    for (size_t i = 0; i < LOCK_SIGNALS; i++) {
         uv_close((uv_handle_t *)&h->signals[i], lock_on_closed);
     }
 }
@@ -232,19 +304,6 @@ static int lock_run(struct holder *h)
         uv_run(loop, UV_RUN_ONCE);
     }
     return code == 0 ? h->child.code : code;
-}
-
-/* ---- giving back -------------------------------------------------------------------------------------- */
-
-/* It ends by itself if this fails: then the next holder waits for the rest of the lease. */
-static void lock_give_back(struct holder *h)
-{
-    struct request req = {.op = OP_UNLOCK, .key = h->name, .number = h->token};
-    struct reply rep;
-    session_renew(h->ctl);
-    if (session_call(h->ctl, &req, &rep) != DKV_OK) {
-        out_note(h->ctl, "lock: it could not be given back and ends by itself: %s", err_text(rep.err));
-    }
 }
 
 /* The session goes with the lock: the program sees what the holders before it did, the next what it does. */
@@ -289,7 +348,7 @@ int cmd_lock(struct ctl *ctl, int argc, char **argv)
          .kind = ARG_DURATION,
          .value = "D",
          .preset = "10s",
-         .help = "how long to try while another holds it",
+         .help = "how long to wait for its turn",
          .number = &h.wait_ms},
     };
     h.child.argv = child_command(&argc, argv);

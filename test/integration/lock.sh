@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A lock has one holder at a time, also while its leader is killed; a holder that cannot keep it is told to end, one that
-# died is succeeded, and a write with an old fencing token is refused.
+# A lock has one holder at a time, in the order in which they came, also while its leader is killed; a holder that cannot keep
+# it is told to end, one that died is succeeded, and a write with an old fencing token is refused.
 source "$(dirname "$0")/../lib/cluster.sh"
 LEAKS=1
 cluster_init "$@"
@@ -57,6 +57,39 @@ awk '$1 == "begin" { if (who != "") bad = 1; who = $2 } $1 == "end" { if (who !=
 [[ $(wc -l <"$DIR/held") == 48 ]] || fail "3 holders of 8 times each wrote $(wc -l <"$DIR/held") lines"
 say "24 holders one after the other"
 
+# Waiters are served in turn, also by another leader. One that gives up or is told to end leaves at once, one that dies is
+# passed over, and a holder that is back at once stands last.
+waiting_are() { expect 4 ctl lock turns --wait 1ms -- true && [[ $ERR == *"waiting before this: $1" ]]; }
+turn() { exec "$BIN/dkvctl" -e "$ENDPOINTS" -t 20s lock turns --wait 60s -- sh -c "echo $1 >>'$DIR/turns'; ${2:-}"; }
+{ (turn 0 "until [ -e '$DIR/go' ]; do sleep 0.1; done") && turn again; } &
+waiters=("$!")
+OTHERS+=("$!")
+wait_until 20 "a holder" test -s "$DIR/turns"
+for who in 1 2 3 4 5; do
+    turn "$who" &
+    waiters+=("$!")
+    OTHERS+=("$!")
+    wait_until 20 "$who waiters" waiting_are "$who"
+    waiting_are "$who" || fail "one that gave up has kept its place"
+done
+if command -v strace >/dev/null; then # the signal comes between two questions
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 143 strace -o /dev/null -e inject=rt_sigtimedwait:signal=TERM \
+        "$BIN/dkvctl" -e "$ENDPOINTS" lock turns -- true
+    waiting_are 5 || fail "one that was told to end has kept its place"
+else
+    say "NOT SHOWN: needs strace"
+fi
+kill -9 "${waiters[2]}"
+unset 'waiters[2]'
+victim=$(leader_of turns)
+node_kill "$victim"
+touch "$DIR/go"
+for pid in "${waiters[@]}"; do
+    wait "$pid" || fail "a waiter failed with $?"
+done
+node_start "$victim"
+[[ $(paste -s -d ' ' "$DIR/turns") == '0 1 3 4 5 again' ]] || fail "the turns were $(paste -s -d ' ' "$DIR/turns")"
+
 # A command that is ended ends whole, before the lock is free. Its shell does not wait for the job, nor pass anything on.
 cat >"$DIR/job" <<'EOF'
 trap "$2" TERM
@@ -109,12 +142,14 @@ hold_with_job : --ttl 2s
 expect 4 ctl lock "$lock" --wait 0s -- true
 expect 4 ctl --request-id "$mine:1" lock "$lock" --wait 0s -- touch "$DIR/ran" # it had the lock once
 [[ ! -e $DIR/ran ]] || fail "a repeated request ran its command while another held the lock"
+expect 4 ctl --request-id "$mine:9" lock "$lock" --wait 1ms -- true
 kill -9 "$holder"
 wait_until 3 "the end of the job of a holder that was killed" process_is_gone "$job"
 timed expect 0 ctl lock "$lock" --wait 30s -- sh -c 'echo "$DKV_FENCE"'
 old=$(<"$DIR/fence")
 ((OUT > old)) || fail "the token $OUT is not above its predecessor's, $old"
 say "a holder that was killed was succeeded after $TOOK ms"
+expect 0 ctl --request-id "$mine:9" lock "$lock" -- true # it had given up
 
 # An answer that comes late is confirmed; but a confirmation that outlasts the lease proves nothing either.
 /usr/bin/python3 - "$(client_port n1)" "$DIR/slow" <<'EOF' &
