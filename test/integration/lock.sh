@@ -61,7 +61,8 @@ say "24 holders one after the other"
 # passed over, and a holder that is back at once stands last.
 waiting_are() { expect 4 ctl lock turns --wait 1ms -- true && [[ $ERR == *"waiting before this: $1" ]]; }
 turn() { exec "$BIN/dkvctl" -e "$ENDPOINTS" -t 20s lock turns --wait 60s -- sh -c "echo $1 >>'$DIR/turns'; ${2:-}"; }
-{ (turn 0 "until [ -e '$DIR/go' ]; do sleep 0.1; done") && turn again; } &
+mkfifo "$DIR/go"
+turn 0 "read -r _ <'$DIR/go'" &
 waiters=("$!")
 OTHERS+=("$!")
 wait_until 20 "a holder" test -s "$DIR/turns"
@@ -83,7 +84,11 @@ kill -9 "${waiters[2]}"
 unset 'waiters[2]'
 victim=$(leader_of turns)
 node_kill "$victim"
-touch "$DIR/go"
+echo 1<>"$DIR/go" # which does not wait for a holder that is gone
+wait "${waiters[0]}" || fail "the first holder failed with $?"
+turn again &
+waiters[0]=$!
+OTHERS+=("$!")
 for pid in "${waiters[@]}"; do
     wait "$pid" || fail "a waiter failed with $?"
 done

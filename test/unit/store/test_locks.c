@@ -7,8 +7,6 @@
 #include "store/locks.h"
 #include "table.h"
 
-#include <stdio.h>
-
 Suite *locks_suite(void);
 
 enum lock_op { TAKE, KEEP, DROP, JOIN };
@@ -18,7 +16,7 @@ static uint64_t ahead; /* as told last */
 static dkv_err ask(struct tree *l, enum lock_op op, struct lock_ask a)
 {
     a.may_wait = op == JOIN;
-    ahead = 0;
+    ahead = op == DROP ? 0 : UINT64_MAX; /* the others have to tell it */
     return op == DROP   ? locks_drop(l, a.name, a.token, a.now)
            : op == KEEP ? locks_keep(l, &a, &ahead)
                         : locks_take(l, &a, &ahead);
