@@ -38,14 +38,13 @@
 #define CHAOS_GOOD_LOOKS 3u        /* so many times in a row */
 #define CHAOS_LINE_MAX   4096u
 #define CHAOS_STATUS_MS  2500u
-#define CHAOS_SIGNALS    3u
 
 /* The loop of a run. */
 struct course {
     struct chaos *chaos;
     uv_loop_t loop;
     uv_timer_t turn;
-    uv_signal_t signals[CHAOS_SIGNALS];
+    uv_signal_t signals[PROCESS_END_SIGNALS];
     uv_poll_t commands; /* told: stdin */
     bool told_all;      /* it has ended */
     size_t next;        /* fault of the schedule */
@@ -202,13 +201,12 @@ static void course_on_signal(uv_signal_t *handle, int number)
 /* Its loop is made. DKV_CONFIG: stdin is nothing that can be waited for. */
 static dkv_err course_open(struct course *o, struct chaos *c)
 {
-    static const int numbers[CHAOS_SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
     uv_timer_init(&o->loop, &o->turn);
-    for (size_t i = 0; i < CHAOS_SIGNALS; i++) {
+    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
         uv_signal_init(&o->loop, &o->signals[i]);
         o->signals[i].data = c;
-        if (numbers[i] != SIGHUP || !process_is_nohup()) {
-            uv_signal_start(&o->signals[i], course_on_signal, numbers[i]);
+        if (process_is_told_to_end_by(process_end_signals[i])) {
+            uv_signal_start(&o->signals[i], course_on_signal, process_end_signals[i]);
         }
     }
     uv_timer_start(&o->turn, course_on_turn, CHAOS_TURN_MS, CHAOS_TURN_MS);
@@ -230,7 +228,7 @@ static void course_close(struct course *o)
     }
     uv_run(&o->loop, UV_RUN_NOWAIT);
     uv_close((uv_handle_t *)&o->turn, NULL);
-    for (size_t i = 0; i < CHAOS_SIGNALS; i++) {
+    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
         uv_close((uv_handle_t *)&o->signals[i], NULL);
     }
     if (o->chaos->told) {

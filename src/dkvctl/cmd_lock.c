@@ -29,9 +29,6 @@
 #define AGAIN_MS_EACH   20u /* for each one that is ahead */
 #define AGAIN_MS_MAX    1000u
 
-static const int lock_signals[] = {SIGINT, SIGTERM, SIGHUP};
-#define LOCK_SIGNALS (sizeof lock_signals / sizeof lock_signals[0])
-
 struct holder {
     struct ctl *ctl;
     struct slice name;
@@ -46,17 +43,12 @@ struct holder {
     bool is_lost;
     struct client_call call;
     uv_timer_t tick;
-    uv_signal_t signals[LOCK_SIGNALS];
+    uv_signal_t signals[PROCESS_END_SIGNALS];
     unsigned handles; /* not closed yet */
     struct child child;
 };
 
 /* ---- taking, and giving back --------------------------------------------------------------------------- */
-
-static bool lock_minds(int number)
-{
-    return number != SIGHUP || !process_is_nohup();
-}
 
 /* Asleep, for a thousand may wait on one machine. Returns the signal that has ended it, or 0. */
 static int lock_pause(struct ctl *ctl, uint64_t ms)
@@ -65,9 +57,9 @@ static int lock_pause(struct ctl *ctl, uint64_t ms)
     sigset_t ends;
     sigset_t before;
     sigemptyset(&ends);
-    for (size_t i = 0; i < LOCK_SIGNALS; i++) {
-        if (lock_minds(lock_signals[i])) {
-            sigaddset(&ends, lock_signals[i]);
+    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
+        if (process_is_told_to_end_by(process_end_signals[i])) {
+            sigaddset(&ends, process_end_signals[i]);
         }
     }
     pthread_sigmask(SIG_BLOCK, &ends, &before);
@@ -98,7 +90,7 @@ static void lock_note_held(struct holder *h)
 
 /* Ask with an identity of its own: answers to those of --request-id are remembered, and a second run would
  * take them for those of its own questions. */
-static dkv_err lock_ask_anew(struct holder *h, struct request *req, struct reply *rep)
+static dkv_err lock_ask_anew(struct holder *h, const struct request *req, struct reply *rep)
 {
     struct write_id next = h->ctl->request_id;
     h->ctl->request_id = (struct write_id){0};
@@ -182,12 +174,12 @@ static int lock_take(struct holder *h)
 {
     struct reply rep;
     if (lock_wait(h, &rep) != DKV_OK) {
-        int code = h->ended_by != 0 ? 128 + h->ended_by : lock_refused(&rep);
+        int code = h->ended_by != 0 ? 0 : lock_refused(&rep);
         if (h->token != 0) {
             lock_give_back(h);
         }
         if (h->ended_by != 0) {
-            (void)raise(h->ended_by);
+            session_end_by(h->ctl, h->ended_by);
         }
         return code;
     }
@@ -258,11 +250,11 @@ static void lock_on_signal(uv_signal_t *handle, int number)
 
 static void lock_watch_signals(struct holder *h, uv_loop_t *loop)
 {
-    for (size_t i = 0; i < LOCK_SIGNALS; i++) {
+    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
         uv_signal_init(loop, &h->signals[i]);
         h->signals[i].data = h;
-        if (lock_minds(lock_signals[i])) {
-            uv_signal_start(&h->signals[i], lock_on_signal, lock_signals[i]);
+        if (process_is_told_to_end_by(process_end_signals[i])) {
+            uv_signal_start(&h->signals[i], lock_on_signal, process_end_signals[i]);
         }
         h->handles++;
     }
@@ -277,7 +269,7 @@ static void lock_on_closed(uv_handle_t *handle)
 static void lock_close(struct holder *h)
 {
     uv_close((uv_handle_t *)&h->tick, lock_on_closed);
-    for (size_t i = 0; i < LOCK_SIGNALS; i++) {
+    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
         uv_close((uv_handle_t *)&h->signals[i], lock_on_closed);
     }
 }

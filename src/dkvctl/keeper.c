@@ -116,7 +116,7 @@ static bool keeper_has_shared(const struct keeper *k, const siginfo_t *info)
 
 static void keeper_on_signal(struct keeper *k, int number, const siginfo_t *info)
 {
-    bool is_passed = number == SIGINT || number == SIGTERM || (number == SIGHUP && !process_is_nohup());
+    bool is_passed = process_is_told_to_end_by(number);
     k->ends_all = k->ends_all || is_passed || number == KEEPER_END || number == KEEPER_KILL;
     if (number == SIGCHLD) {
         keeper_reap(k);

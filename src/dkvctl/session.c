@@ -122,21 +122,29 @@ void session_renew(struct ctl *ctl)
     }
 }
 
-/* Who started the program is to see that the signal ended it: a shell leaves its loop only then. */
+static void session_leave(struct ctl *ctl)
+{
+    fflush(stdout);
+    seen_save(ctl);
+}
+
+void session_end_by(struct ctl *ctl, int number)
+{
+    session_leave(ctl);
+    (void)signal(number, SIG_DFL);
+    raise(number);
+    _Exit(128 + number); /* process 1 outlives the signal */
+}
+
 static void session_on_signal(uv_signal_t *handle, int number)
 {
     struct session *s = handle->data;
-    bool at_risk = s->on_interrupt(s->interrupt_ctx);
-    if (at_risk) {
-        out_error("interrupted: the write may have happened or may yet happen");
+    if (!s->on_interrupt(s->interrupt_ctx)) {
+        session_end_by(s->ctl, number);
     }
-    fflush(stdout);
-    seen_save(s->ctl);
-    if (!at_risk) {
-        (void)signal(number, SIG_DFL);
-        raise(number);
-    }
-    _Exit(at_risk ? err_exit_code(DKV_UNKNOWN) : 128 + number); /* process 1 outlives the signal */
+    out_error("interrupted: the write may have happened or may yet happen");
+    session_leave(s->ctl);
+    _Exit(err_exit_code(DKV_UNKNOWN));
 }
 
 void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx)

@@ -51,6 +51,10 @@ void session_trace(const struct ctl *ctl, const struct client_call *call, uint64
 void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx);
 void session_unguard(struct ctl *ctl);
 
+/* Save output and session, and end the process by that signal. Who started it is to see that: a shell leaves
+ * its loop only then. */
+_Noreturn void session_end_by(struct ctl *ctl, int number);
+
 /* All endpoints of the cluster: those given and those the first node names. At least one; at most max. nodes:
  * how many have one, which may be fewer, as a node has several names. */
 size_t session_endpoints(struct ctl *ctl, struct address *out, size_t max, size_t *nodes);

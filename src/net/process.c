@@ -15,6 +15,8 @@
 #define FIELD_PARENT 4
 #define FIELD_START  22
 
+const int process_end_signals[PROCESS_END_SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
+
 /* Field 2 is the program's name in parentheses and may hold anything, so they are counted from its end. */
 static struct slice process_field(const char *stat, int number)
 {
@@ -50,6 +52,16 @@ bool process_is_nohup(void)
 {
     struct sigaction now;
     return sigaction(SIGHUP, NULL, &now) == 0 && now.sa_handler == SIG_IGN;
+}
+
+bool process_is_told_to_end_by(int number)
+{
+    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
+        if (number == process_end_signals[i]) {
+            return number != SIGHUP || !process_is_nohup();
+        }
+    }
+    return false;
 }
 
 /* `from` began at `ticks`: what is older cannot descend from it, and is not asked for its parents. */

@@ -1,10 +1,16 @@
-/* process.h - what the kernel tells of a process (proc(5), /proc/PID/stat). Blocks, though never for long. */
+/* process.h - what the kernel tells of a process (proc(5), /proc/PID/stat), and the signals that end one.
+ * Blocks, though never for long. */
 #ifndef DKV_NET_PROCESS_H
 #define DKV_NET_PROCESS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
+
+#define PROCESS_END_SIGNALS 3u
+
+/* By which a person or a supervisor tells a command to end: SIGINT, SIGTERM, SIGHUP. */
+extern const int process_end_signals[PROCESS_END_SIGNALS];
 
 struct process {
     char state; /* 'R', 'S', 'T', 'Z', ... */
@@ -17,6 +23,9 @@ struct process process_look(pid_t pid);
 
 /* This process ignores SIGHUP, as nohup(1) has it. */
 bool process_is_nohup(void);
+
+/* That signal tells this process to end: it is one of process_end_signals, but not SIGHUP under nohup. */
+bool process_is_told_to_end_by(int number);
 
 /* Send that signal to the children of this process, to theirs, and so on; and SIGCONT, or one that is stopped
  * would not act on it. One that begins meanwhile, belongs to another user or is not in /proc may go without.

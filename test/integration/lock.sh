@@ -75,8 +75,9 @@ for who in 1 2 3 4 5; do
 done
 if command -v strace >/dev/null; then # the signal comes between two questions
     ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 143 strace -o /dev/null -e inject=rt_sigtimedwait:signal=TERM \
-        "$BIN/dkvctl" -e "$ENDPOINTS" lock turns -- true
+        "$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/seen" lock turns -- true
     waiting_are 5 || fail "one that was told to end has kept its place"
+    [[ -s $DIR/seen ]] || fail "one that was told to end has not saved its session"
 else
     say "NOT SHOWN: needs strace"
 fi
