@@ -393,10 +393,12 @@ static void trace_end_lock(struct tracer *t, uint64_t now)
         trace_set_times(line, t, now, outcome);
         trace_write(t->trace, line);
     }
-    if (rep->err == DKV_OK || rep->err == DKV_CONDITION) {
+    if (!took) {
+        t->place = 0; /* also without an answer: it may yet be applied, and end what that place has become */
+        t->spent = t->call.request.number;
+    } else if (rep->err == DKV_OK || rep->err == DKV_CONDITION) {
         t->place = rep->version;
     }
-    t->spent = took ? t->spent : token;
     t->fence = took && rep->err == DKV_OK ? token : 0;
 }
 

@@ -171,7 +171,7 @@ static void trace_make_lock(struct tracer *t, bool takes)
 {
     struct request *q = &t->call.request;
     trace_lock_name(t->trace, &t->key);
-    q->number = takes ? t->place : t->fence;
+    q->number = t->fence != 0 ? t->fence : t->place;
     q->ttl_ms = takes ? t->trace->lease_ms : 0;
     q->queue = takes && (t->place != 0 || rng_below(&t->trace->rng, 4) == 0);
 }

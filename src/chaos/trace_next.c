@@ -37,7 +37,7 @@ static enum trace_kind trace_next_bank(struct tracer *t)
     return rng_below(&t->trace->rng, 4) == 0 ? TRACE_BANK : TRACE_TRANSFER_READ;
 }
 
-/* Take it, write under it now and then beyond the lease, give it back or let it end. */
+/* Take it or give up waiting, write under it now and then beyond the lease, give it back or let it end. */
 static enum trace_kind trace_next_lock(struct tracer *t)
 {
     uint64_t dice = rng_below(&t->trace->rng, 100);
@@ -45,7 +45,7 @@ static enum trace_kind trace_next_lock(struct tracer *t)
         return TRACE_BACK; /* nobody else reads that key: was it written all the same? */
     }
     if (t->fence == 0) {
-        return TRACE_LOCK;
+        return t->place != 0 && dice < 10 ? TRACE_UNLOCK : TRACE_LOCK;
     }
     if (dice < 5) {
         t->fence = 0; /* forgotten: its lease has to end by itself */
