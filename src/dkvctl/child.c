@@ -165,9 +165,14 @@ int child_start(struct child *c, uv_loop_t *loop)
     return 0;
 }
 
+bool child_runs(const struct child *c)
+{
+    return !c->gone && uv_is_active((const uv_handle_t *)&c->process);
+}
+
 void child_signal(struct child *c, int number)
 {
-    if (!c->gone && uv_is_active((uv_handle_t *)&c->process)) {
+    if (child_runs(c)) {
         uv_process_kill(&c->process, number);
     }
 }

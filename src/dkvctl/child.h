@@ -43,6 +43,9 @@ void child_set(struct child *c, const char *name, struct slice value);
 /* Run it. Returns 0; else it is gone: what was wrong was said, and the exit code is returned. */
 int child_start(struct child *c, uv_loop_t *loop);
 
+/* It was started, and its end is not heard of yet. */
+bool child_runs(const struct child *c);
+
 /* While it runs. One that is bound also takes KEEPER_END. */
 void child_signal(struct child *c, int number);
 

@@ -8,7 +8,10 @@
  * program that writes with its fencing token is stopped by the shard even when it does not end in time.
  *
  * The lock is given back when nothing is left of a program that was ended (keeper.h). When this process is
- * killed, so is all of that, and the lease is all that is left. */
+ * killed, so is all of that, and the lease is all that is left.
+ *
+ * A signal is for the program while that runs. At any other time it ends this process, which first waits for
+ * its question's answer and gives back what it has; but not for long. */
 #include "dkvctl/child.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/keeper.h"
@@ -17,10 +20,8 @@
 #include "dkvctl/session.h"
 
 #include "base/rng.h"
-#include "net/process.h"
 
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 
 #define LOCK_TTL_MS_MIN 1000u
@@ -28,6 +29,7 @@
 #define AGAIN_MS_MIN    50u
 #define AGAIN_MS_EACH   20u /* for each one that is ahead */
 #define AGAIN_MS_MAX    1000u
+#define LEAVE_MS        2000u /* from a signal to the end, if the cluster does not answer */
 
 struct holder {
     struct ctl *ctl;
@@ -38,35 +40,51 @@ struct holder {
     uint64_t held_until_us; /* by this machine's clock */
     uint64_t keep_at_us;    /* when to ask for more */
     uint64_t sent_us;
-    int ended_by; /* the signal that came while it waited; 0: none */
+    int ended_by; /* the signal that came while no program ran; 0: none */
     bool asking;
     bool is_lost;
     struct client_call call;
-    uv_timer_t tick;
-    uv_signal_t signals[PROCESS_END_SIGNALS];
-    unsigned handles; /* not closed yet */
+    uv_timer_t timer; /* ends a pause; ticks while the program runs; after a signal, counts LEAVE_MS */
     struct child child;
 };
 
+/* ---- signals ------------------------------------------------------------------------------------------ */
+
+static void lock_on_no_answer(uv_timer_t *timer)
+{
+    const struct holder *h = timer->data;
+    out_note(h->ctl, "lock: no answer; a lock or place that was given ends by itself");
+    session_end_by(h->ctl, h->ended_by);
+}
+
+static void lock_on_signal(void *ctx, int number)
+{
+    struct holder *h = ctx;
+    if (child_runs(&h->child)) {
+        child_signal(&h->child, number);
+    } else if (h->token == 0 && !session_has_sent(h->ctl)) {
+        session_end_by(h->ctl, number);
+    } else if (h->ended_by == 0) {
+        h->ended_by = number;
+        uv_timer_start(&h->timer, lock_on_no_answer, LEAVE_MS, 0);
+    }
+}
+
 /* ---- taking, and giving back --------------------------------------------------------------------------- */
 
-/* Asleep, for a thousand may wait on one machine. Returns the signal that has ended it, or 0. */
-static int lock_pause(struct ctl *ctl, uint64_t ms)
+static void lock_on_pause_over(uv_timer_t *timer)
 {
-    const struct timespec pause = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
-    sigset_t ends;
-    sigset_t before;
-    sigemptyset(&ends);
-    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
-        if (process_is_told_to_end_by(process_end_signals[i])) {
-            sigaddset(&ends, process_end_signals[i]);
-        }
+    uv_stop(timer->loop);
+}
+
+/* Until then, or until a signal comes. */
+static void lock_pause(struct holder *h, uint64_t ms)
+{
+    uv_update_time(h->timer.loop);
+    uv_timer_start(&h->timer, lock_on_pause_over, ms, 0);
+    while (h->ended_by == 0 && uv_is_active((uv_handle_t *)&h->timer)) {
+        uv_run(h->timer.loop, UV_RUN_ONCE);
     }
-    pthread_sigmask(SIG_BLOCK, &ends, &before);
-    int number = sigtimedwait(&ends, NULL, &pause);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    uv_run(session_loop(ctl), UV_RUN_NOWAIT);
-    return number > 0 ? number : 0;
 }
 
 static int lock_refused(const struct reply *rep)
@@ -106,8 +124,19 @@ static void lock_give_back(struct holder *h)
 {
     struct request req = {.op = OP_UNLOCK, .key = h->name, .number = h->token};
     struct reply rep;
-    if (lock_ask_anew(h, &req, &rep) != DKV_OK) {
+    if (h->token != 0 && lock_ask_anew(h, &req, &rep) != DKV_OK) {
         out_note(h->ctl, "lock: it could not be given back and ends by itself: %s", err_text(rep.err));
+    }
+    h->token = 0;
+}
+
+/* Returns only if no signal has come. */
+static void lock_heed_signals(struct holder *h)
+{
+    session_hear(h->ctl);
+    if (h->ended_by != 0) {
+        lock_give_back(h);
+        session_end_by(h->ctl, h->ended_by);
     }
 }
 
@@ -117,10 +146,12 @@ static int lock_confirm(struct holder *h)
     struct request req = {.op = OP_LOCK, .key = h->name, .ttl_ms = h->ttl_ms, .number = h->token};
     struct reply rep;
     if (lock_ask_anew(h, &req, &rep) != DKV_OK) {
+        h->token = 0;
         return out_failed("lock", &rep);
     }
     lock_note_held(h);
     if (session_now_us() >= h->held_until_us) {
+        h->token = 0;
         out_error("lock: the answer took longer than the lease lasts");
         return err_exit_code(DKV_CONDITION);
     }
@@ -138,7 +169,7 @@ static uint64_t lock_again_ms(uint64_t ahead, uint64_t still_ms)
     return ms < AGAIN_MS_MAX ? ms : AGAIN_MS_MAX;
 }
 
-/* Ask until it is ours, something fails, a signal comes, or --wait is over. */
+/* Ask until it is ours, something fails, or --wait is over. */
 static dkv_err lock_wait(struct holder *h, struct reply *rep)
 {
     struct rng rng = {session_now_us()};
@@ -152,6 +183,7 @@ static dkv_err lock_wait(struct holder *h, struct reply *rep)
         dkv_err err = session_call(h->ctl, &req, rep);
         bool waits = err == DKV_CONDITION && rep->count > 0; /* a put's answer has a version, too */
         h->token = err == DKV_OK ? rep->id : waits ? rep->version : 0;
+        lock_heed_signals(h);
         if (err == DKV_CONDITION && req.number != 0 && h->token == 0) {
             continue; /* its place is lost, and the lock may be free */
         }
@@ -162,10 +194,8 @@ static dkv_err lock_wait(struct holder *h, struct reply *rep)
         moved_us = rep->count == ahead ? moved_us : now_us;
         uint64_t left_ms = (patience_us - now_us) / 1000 + 1;
         uint64_t pause_ms = rng_spread(&rng, lock_again_ms(rep->count, (now_us - moved_us) / 1000));
-        h->ended_by = lock_pause(h->ctl, pause_ms < left_ms ? pause_ms : left_ms);
-        if (h->ended_by != 0) {
-            return DKV_CONDITION;
-        }
+        lock_pause(h, pause_ms < left_ms ? pause_ms : left_ms);
+        lock_heed_signals(h);
     }
 }
 
@@ -174,14 +204,7 @@ static int lock_take(struct holder *h)
 {
     struct reply rep;
     if (lock_wait(h, &rep) != DKV_OK) {
-        int code = h->ended_by != 0 ? 0 : lock_refused(&rep);
-        if (h->token != 0) {
-            lock_give_back(h);
-        }
-        if (h->ended_by != 0) {
-            session_end_by(h->ctl, h->ended_by);
-        }
-        return code;
+        return lock_refused(&rep);
     }
     lock_note_held(h);
     bool is_old = rep.repeated || session_now_us() >= h->keep_at_us; /* of its lease little may be left */
@@ -195,6 +218,7 @@ static void lock_lose(struct holder *h, const char *why)
     if (!h->is_lost && !h->child.gone) {
         out_error("lock: %s: the command is told to end", why);
         h->is_lost = true;
+        h->token = 0;
         child_signal(&h->child, KEEPER_END);
     }
 }
@@ -241,39 +265,6 @@ static void lock_on_tick(uv_timer_t *timer)
     }
 }
 
-/* Whoever ends this command means the program. */
-static void lock_on_signal(uv_signal_t *handle, int number)
-{
-    struct holder *h = handle->data;
-    child_signal(&h->child, number);
-}
-
-static void lock_watch_signals(struct holder *h, uv_loop_t *loop)
-{
-    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
-        uv_signal_init(loop, &h->signals[i]);
-        h->signals[i].data = h;
-        if (process_is_told_to_end_by(process_end_signals[i])) {
-            uv_signal_start(&h->signals[i], lock_on_signal, process_end_signals[i]);
-        }
-        h->handles++;
-    }
-}
-
-static void lock_on_closed(uv_handle_t *handle)
-{
-    struct holder *h = handle->data;
-    h->handles--;
-}
-
-static void lock_close(struct holder *h)
-{
-    uv_close((uv_handle_t *)&h->tick, lock_on_closed);
-    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
-        uv_close((uv_handle_t *)&h->signals[i], lock_on_closed);
-    }
-}
-
 /* Returns the program's exit code. */
 static int lock_run(struct holder *h)
 {
@@ -282,17 +273,10 @@ static int lock_run(struct holder *h)
     snprintf(token, sizeof token, "%" PRIu64, h->token);
     child_set(&h->child, "DKV_LOCK", h->name);
     child_set(&h->child, "DKV_FENCE", slice_str(token));
-    uv_timer_init(loop, &h->tick);
-    h->tick.data = h;
-    h->handles++;
-    uv_timer_start(&h->tick, lock_on_tick, TICK_MS, TICK_MS);
-    lock_watch_signals(h, loop);
+    lock_heed_signals(h);
+    uv_timer_start(&h->timer, lock_on_tick, TICK_MS, TICK_MS);
     int code = child_start(&h->child, loop);
     while (!h->child.gone || h->asking) {
-        uv_run(loop, UV_RUN_ONCE);
-    }
-    lock_close(h);
-    while (h->handles > 0) {
         uv_run(loop, UV_RUN_ONCE);
     }
     return code == 0 ? h->child.code : code;
@@ -312,16 +296,20 @@ static int lock_run_in_session(struct holder *h)
 
 static int lock_hold(struct holder *h)
 {
+    uv_loop_t *loop = session_loop(h->ctl);
+    uv_timer_init(loop, &h->timer);
+    h->timer.data = h;
+    session_catch(h->ctl, lock_on_signal, h);
     int code = lock_take(h);
-    if (code != CTL_GO) {
-        return code;
-    }
-    code = lock_run_in_session(h);
-    if (h->is_lost) {
-        return err_exit_code(DKV_CONDITION);
+    if (code == CTL_GO) {
+        code = lock_run_in_session(h);
     }
     lock_give_back(h);
-    return code;
+    lock_heed_signals(h);
+    session_unguard(h->ctl);
+    uv_close((uv_handle_t *)&h->timer, NULL);
+    uv_run(loop, UV_RUN_NOWAIT); /* it is closed before its memory goes */
+    return h->is_lost ? err_exit_code(DKV_CONDITION) : code;
 }
 
 /* ---- the command -------------------------------------------------------------------------------------- */

@@ -1,7 +1,8 @@
 /* session.c - one client on one loop.
  *
- * A call runs the loop until its callback has fired. Ctrl-C and SIGTERM are watched only meanwhile; between
- * calls they end the process by themselves. */
+ * A call runs the loop until its callback has fired. The signals that end a command are blocked meanwhile,
+ * and read from a signalfd(2); between calls they end the process by themselves. So does one that came too
+ * late to be read, which a handler of libuv would have swallowed. */
 #include "dkvctl/session.h"
 
 #include "base/clock.h"
@@ -10,12 +11,14 @@
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
 #include "dkvctl/seen.h"
+#include "net/process.h"
 #include "proto/member_view.h"
 #include "proto/shard_view.h"
 #include "topo/map.h"
 
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -23,7 +26,9 @@
 
 struct session {
     uv_loop_t loop;
-    uv_signal_t signals[2]; /* SIGINT, SIGTERM */
+    sigset_t ends;     /* the signals that end a command, */
+    int signal_fd;     /* where they are read while they are blocked, */
+    uv_poll_t signals; /* and its handle */
     uv_timer_t silence;
     struct client *client;
     struct ctl *ctl; /* of the command that is guarded */
@@ -32,8 +37,10 @@ struct session {
     struct buf keep;  /* of reply */
     struct buf token; /* of the call's request */
     bool done;
-    bool asked;                      /* a call was made before */
-    uint64_t deadline_us;            /* of the running command; 0: not begun */
+    bool asked;                  /* a call was made before */
+    uint64_t deadline_us;        /* of the running command; 0: not begun */
+    session_signal_cb on_signal; /* see session_catch(); NULL: none is blocked */
+    void *signal_ctx;
     bool (*on_interrupt)(void *ctx); /* see session_guard() */
     void *interrupt_ctx;
 };
@@ -43,6 +50,43 @@ uint64_t session_now_us(void)
     return clock_us(); /* a lease that ends while this machine sleeps is over */
 }
 
+static void session_read_signals(struct session *s)
+{
+    struct signalfd_siginfo info;
+    while (s->on_signal != NULL && read(s->signal_fd, &info, sizeof info) == sizeof info) {
+        s->on_signal(s->signal_ctx, (int)info.ssi_signo);
+    }
+}
+
+static void session_on_signals(uv_poll_t *handle, int status, int events)
+{
+    (void)status;
+    (void)events;
+    session_read_signals(CONTAINER(handle, struct session, signals));
+}
+
+/* False: there is no descriptor, and no handle. */
+static bool session_open_signals(struct session *s)
+{
+    sigemptyset(&s->ends);
+    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
+        if (process_is_told_to_end_by(process_end_signals[i])) {
+            sigaddset(&s->ends, process_end_signals[i]);
+        }
+    }
+    s->signal_fd = signalfd(-1, &s->ends, SFD_NONBLOCK | SFD_CLOEXEC);
+    if (s->signal_fd < 0) {
+        return false;
+    }
+    if (uv_poll_init(&s->loop, &s->signals, s->signal_fd) != 0) {
+        close(s->signal_fd);
+        return false;
+    }
+    uv_poll_start(&s->signals, UV_READABLE, session_on_signals);
+    uv_unref((uv_handle_t *)&s->signals);
+    return true;
+}
+
 static struct session *session_new(const struct ctl *ctl)
 {
     struct session *s = mem_zalloc(1, sizeof *s);
@@ -50,10 +94,10 @@ static struct session *session_new(const struct ctl *ctl)
         mem_free(s);
         return NULL;
     }
-    for (size_t i = 0; i < 2; i++) {
-        uv_signal_init(&s->loop, &s->signals[i]);
-        uv_unref((uv_handle_t *)&s->signals[i]);
-        s->signals[i].data = s;
+    if (!session_open_signals(s)) {
+        ensure(uv_loop_close(&s->loop) == 0);
+        mem_free(s);
+        return NULL;
     }
     uv_timer_init(&s->loop, &s->silence);
     s->silence.data = s;
@@ -71,8 +115,8 @@ static void session_free(struct session *s)
     if (s->client != NULL) {
         client_close(s->client, NULL, NULL);
     }
-    uv_close((uv_handle_t *)&s->signals[0], NULL);
-    uv_close((uv_handle_t *)&s->signals[1], NULL);
+    uv_close((uv_handle_t *)&s->signals, NULL);
+    close(s->signal_fd);
     uv_close((uv_handle_t *)&s->silence, NULL);
     uv_run(&s->loop, UV_RUN_DEFAULT);
     ensure(uv_loop_close(&s->loop) == 0);
@@ -133,12 +177,13 @@ void session_end_by(struct ctl *ctl, int number)
     session_leave(ctl);
     (void)signal(number, SIG_DFL);
     raise(number);
+    session_unguard(ctl);
     _Exit(128 + number); /* process 1 outlives the signal */
 }
 
-static void session_on_signal(uv_signal_t *handle, int number)
+static void session_on_signal(void *ctx, int number)
 {
-    struct session *s = handle->data;
+    struct session *s = ctx;
     if (!s->on_interrupt(s->interrupt_ctx)) {
         session_end_by(s->ctl, number);
     }
@@ -147,24 +192,45 @@ static void session_on_signal(uv_signal_t *handle, int number)
     _Exit(err_exit_code(DKV_UNKNOWN));
 }
 
-void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx)
+void session_catch(struct ctl *ctl, session_signal_cb on_signal, void *ctx)
 {
     struct session *s = session_of(ctl);
     if (s != NULL) {
         s->ctl = ctl;
+        s->on_signal = on_signal;
+        s->signal_ctx = ctx;
+        pthread_sigmask(SIG_BLOCK, &s->ends, NULL);
+    }
+}
+
+void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx)
+{
+    struct session *s = session_of(ctl);
+    if (s != NULL) {
         s->on_interrupt = on_interrupt;
         s->interrupt_ctx = ctx;
-        uv_signal_start(&s->signals[0], session_on_signal, SIGINT);
-        uv_signal_start(&s->signals[1], session_on_signal, SIGTERM);
+        session_catch(ctl, session_on_signal, s);
+    }
+}
+
+void session_hear(struct ctl *ctl)
+{
+    if (ctl->session != NULL) {
+        session_read_signals(ctl->session);
     }
 }
 
 void session_unguard(struct ctl *ctl)
 {
     if (ctl->session != NULL) {
-        uv_signal_stop(&ctl->session->signals[0]);
-        uv_signal_stop(&ctl->session->signals[1]);
+        ctl->session->on_signal = NULL;
+        pthread_sigmask(SIG_UNBLOCK, &ctl->session->ends, NULL);
     }
+}
+
+bool session_has_sent(const struct ctl *ctl)
+{
+    return ctl->session != NULL && ctl->session->call.attempts > 0;
 }
 
 void session_trace(const struct ctl *ctl, const struct client_call *call, uint64_t begun_us)
@@ -204,10 +270,11 @@ static void session_on_reply(struct client_call *call)
     uv_stop(&s->loop); /* a call can end at its deadline, before the loop waits */
 }
 
+/* Of an answer that is there, nobody was told yet. */
 static bool session_on_interrupt(void *ctx)
 {
-    const struct client_call *call = ctx;
-    return call->sent && op_is_change(call->request.op);
+    const struct session *s = ctx;
+    return (s->call.sent || s->done) && op_is_change(s->call.request.op);
 }
 
 /* What is left of the command's time, at least a moment. */
@@ -291,12 +358,18 @@ dkv_err session_call(struct ctl *ctl, const struct request *req, struct reply *r
     session_identify(ctl, &s->call.request);
     seen_give(ctl, &s->call.request, &s->token);
     s->done = false;
-    session_guard(ctl, session_on_interrupt, &s->call);
+    bool guards = s->on_signal == NULL;
+    if (guards) {
+        session_guard(ctl, session_on_interrupt, s);
+    }
     client_call(s->client, &s->call);
     session_wait(s);
-    session_unguard(ctl);
     s->call.reply = s->reply;
     seen_take(ctl, &s->call.request, &s->reply);
+    if (guards) {
+        session_hear(ctl);
+        session_unguard(ctl);
+    }
     session_trace(ctl, &s->call, begun_us);
     if (s->reply.repeated && s->call.attempts == 1 && ctl->request_id.sequence != 0) {
         out_note(ctl, "a write with this --request-id was applied before: the answer is that one's");

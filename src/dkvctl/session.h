@@ -17,9 +17,12 @@ uint64_t session_now_us(void);
 /* The time of a command begins anew: --timeout is for the whole of it, with its retries. */
 void session_renew(struct ctl *ctl);
 
-/* Send one request and wait. The reply lives until the next call. Ctrl-C meanwhile ends the process: 6 when a
- * write was on its way, else 130. Returns rep->err. */
+/* Send one request and wait. The reply lives until the next call. Unless the caller guards or catches it,
+ * Ctrl-C meanwhile ends the process: 6 when a write was on its way, else 130. Returns rep->err. */
 dkv_err session_call(struct ctl *ctl, const struct request *req, struct reply *rep);
+
+/* The request of the running session_call(), or else of the last one, has gone to a node. */
+bool session_has_sent(const struct ctl *ctl);
 
 /* Ask for the STATUS of all shards and read it into a fresh view, which lives until the session's next call
  * and has to be finished in any case. Returns rep->err. */
@@ -46,10 +49,16 @@ struct client *session_client(struct ctl *ctl);
 /* Tell of one answer on stderr, when --trace or --verbose ask for it. */
 void session_trace(const struct ctl *ctl, const struct client_call *call, uint64_t begun_us);
 
-/* From now until session_unguard() Ctrl-C and SIGTERM call on_interrupt(ctx) before they end the process: it
- * says what there is to say, and returns whether a write is on its way. Then the exit code is 6. */
-void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx);
+/* From now until session_unguard() a signal that ends a command (net/process.h) does nothing but call
+ * on_signal, from the loop or from session_hear(). One that is still unheard then ends the process. */
+typedef void (*session_signal_cb)(void *ctx, int number);
+void session_catch(struct ctl *ctl, session_signal_cb on_signal, void *ctx);
+void session_hear(struct ctl *ctl);
 void session_unguard(struct ctl *ctl);
+
+/* The same, but the signal ends the process after on_interrupt(ctx), which says what there is to say and
+ * returns whether a write is on its way. Then the exit code is 6. */
+void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx);
 
 /* Save output and session, and end the process by that signal. Who started it is to see that: a shell leaves
  * its loop only then. */

@@ -143,8 +143,7 @@ node_signal STOP n1
 "$BIN/dkvctl" -e "$ENDPOINTS" restore --overwrite "$DIR/cold" 2>"$DIR/said" &
 restore=$!
 OTHERS+=("$restore")
-catches_ctrl_c() { ((0x$(awk '$1 == "SigCgt:" { print $2 }' "/proc/$restore/status") & 2)); }
-wait_until 20 "the first keys to be sent" catches_ctrl_c
+wait_until 20 "the first keys to be sent" process_hears_ctrl_c "$restore"
 kill -INT "$restore"
 code=0
 wait "$restore" || code=$?

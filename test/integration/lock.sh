@@ -12,6 +12,13 @@ for shard in "${!KEY_OF[@]}"; do
     [[ $shard == "$(shard_of "$lock")" ]] || other=${KEY_OF[$shard]}
 done
 
+ends_by_sigterm() { # PID
+    local code=0
+    kill "$1"
+    wait "$1" || code=$?
+    [[ $code == 143 ]] || fail "one that was told to end left with $code"
+}
+
 # Exit codes: the command's own, 126 and 127 as env(1), 4 busy, 2 usage.
 expect 7 ctl lock "$lock" -- sh -c 'echo "$DKV_LOCK"; exit 7'
 [[ $OUT == "$lock" ]] || fail "DKV_LOCK is '$OUT'"
@@ -59,7 +66,7 @@ say "24 holders one after the other"
 
 # Waiters are served in turn, also by another leader. One that gives up or is told to end leaves at once, one that dies is
 # passed over, and a holder that is back at once stands last.
-waiting_are() { expect 4 ctl lock turns --wait 1ms -- true && [[ $ERR == *"waiting before this: $1" ]]; }
+waiting_are() { expect 4 ctl lock "${2:-turns}" --wait 1ms -- true && [[ $ERR == *"waiting before this: $1" ]]; }
 turn() { exec "$BIN/dkvctl" -e "$ENDPOINTS" -t 20s lock turns --wait 60s -- sh -c "echo $1 >>'$DIR/turns'; ${2:-}"; }
 mkfifo "$DIR/go"
 turn 0 "read -r _ <'$DIR/go'" &
@@ -73,14 +80,12 @@ for who in 1 2 3 4 5; do
     wait_until 20 "$who waiters" waiting_are "$who"
     waiting_are "$who" || fail "one that gave up has kept its place"
 done
-if command -v strace >/dev/null; then # the signal comes between two questions
-    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 143 strace -o /dev/null -e inject=rt_sigtimedwait:signal=TERM \
-        "$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/seen" lock turns -- true
-    waiting_are 5 || fail "one that was told to end has kept its place"
-    [[ -s $DIR/seen ]] || fail "one that was told to end has not saved its session"
-else
-    say "NOT SHOWN: needs strace"
-fi
+"$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/seen" lock turns --wait 60s -- true &
+OTHERS+=("$!")
+wait_until 20 "6 waiters" waiting_are 6
+ends_by_sigterm "$!"
+waiting_are 5 || fail "one that was told to end has kept its place"
+[[ -s $DIR/seen ]] || fail "one that was told to end has not saved its session"
 kill -9 "${waiters[2]}"
 unset 'waiters[2]'
 victim=$(leader_of turns)
@@ -95,6 +100,19 @@ for pid in "${waiters[@]}"; do
 done
 node_start "$victim"
 [[ $(paste -s -d ' ' "$DIR/turns") == '0 1 3 4 5 again' ]] || fail "the turns were $(paste -s -d ' ' "$DIR/turns")"
+
+# A signal that comes with the question for a free lock, or with its answer, runs no command and leaves the lock free. The
+# first of each call is of the greeting.
+if command -v strace >/dev/null; then
+    for call in sendto recvfrom; do
+        ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 143 strace -o /dev/null -e "inject=$call:signal=TERM:when=2" \
+            "$BIN/dkvctl" -e "$ENDPOINTS" lock free -- touch "$DIR/ran"
+        [[ ! -e $DIR/ran ]] || fail "a command ran after a signal at $call"
+        expect 0 ctl lock free --wait 0s -- true
+    done
+else
+    say "NOT SHOWN: needs strace"
+fi
 
 # A command that is ended ends whole, before the lock is free. Its shell does not wait for the job, nor pass anything on.
 cat >"$DIR/job" <<'EOF'
@@ -203,6 +221,10 @@ stubborn="trap 'echo told >>$DIR/told' TERM; sh '$DIR/job' '$DIR/job.pid' : & wh
 holder=$!
 OTHERS+=("$holder")
 wait_until 20 "a holder" test -s "$DIR/job.pid"
+"$BIN/dkvctl" -e "$ENDPOINTS" -t 60s lock "$lock" --wait 60s -- true 2>"$DIR/said" &
+waiter=$!
+OTHERS+=("$waiter")
+wait_until 20 "a waiter" waiting_are 1 "$lock"
 node_kill n1
 node_kill n2
 code=0
@@ -211,3 +233,12 @@ wait "$holder" || code=$?
 [[ $(<"$DIR/told") == told ]] || fail "the command was not told to end"
 process_is_gone "$(<"$DIR/job.pid")" || fail "a job of the command went on without the lock"
 say "a holder that lost its lock was ended"
+
+# A waiter does not outlast a signal for its whole --timeout, and says what it leaves. One that has reached no node leaves nothing.
+ends_by_sigterm "$waiter"
+[[ $(<"$DIR/said") == *'lock: no answer; '* ]] || fail "a waiter without a quorum said: $(<"$DIR/said")"
+"$BIN/dkvctl" -e "$(client_of n1)" -t 60s lock "$lock" -- true 2>"$DIR/said" &
+OTHERS+=("$!")
+wait_until 20 "a question" process_hears_ctrl_c "$!"
+ends_by_sigterm "$!"
+[[ ! -s $DIR/said ]] || fail "one that reached no node said: $(<"$DIR/said")"

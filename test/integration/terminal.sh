@@ -150,3 +150,12 @@ for name in "${NAMES[@]}"; do
     [[ $name == "$leader" ]] || node_signal CONT "$name"
 done
 say "Ctrl-C: 6 when a write was on its way, else 130"
+
+# A signal that comes with an answer, the second after the greeting's, is not kept until the next line was sent.
+if command -v strace >/dev/null; then
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 6 strace -o /dev/null -e inject=recvfrom:signal=TERM:when=2 \
+        "$BIN/dkvctl" -e "$ENDPOINTS" -t 20s <<<$'put in-time yes\nput too-late yes'
+    expect 3 ctl get too-late
+else
+    say "NOT SHOWN: needs strace"
+fi

@@ -193,6 +193,11 @@ process_is_gone() { # PID
     ! read -r stat 2>/dev/null <"/proc/$1/stat" || [[ ${stat##*) } == [ZX]* ]]
 }
 
+# dkvctl blocks SIGINT and SIGTERM while it asks, to read them. A shell that forks does so too, but with SIGCHLD.
+process_hears_ctrl_c() { # PID
+    (((0x$(awk '$1 == "SigBlk:" { print $2 }' "/proc/$1/status") & 0x14002) == 0x4002))
+}
+
 node_stop() { # NAME
     node_signal TERM "$1"
     node_wait "$1" 20
