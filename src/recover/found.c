@@ -288,10 +288,10 @@ static void found_settle_members(struct found_log *log, const struct members *of
 /* What is wrong with a file is no error, unless it may be whole. */
 static dkv_err found_unread(uint32_t group, dkv_err err, struct buf *why)
 {
-    if (err != DKV_IO && err != DKV_NO_MEMORY) {
+    if (err == DKV_OK || found_means_damage(err) || err == DKV_UNSUPPORTED) {
         return DKV_OK;
     }
-    buf_printf(why, "the snapshot of shard %" PRIu32 " cannot be read: %s", group, err_text(err));
+    buf_printf(why, "the snapshot of shard %" PRIu32 " cannot be read", group);
     return err;
 }
 
@@ -398,7 +398,7 @@ static dkv_err found_read_unmarked(struct found *f, struct disk *files, struct b
     size_t n = 0;
     dkv_err err = snapfile_list(files, &ids, &n);
     if (err != DKV_OK) {
-        buf_printf(why, "its snapshots cannot be listed: %s", err_text(err));
+        buf_put_text(why, "its snapshots cannot be listed");
     }
     for (size_t i = 0; i < n && err == DKV_OK; i++) {
         if (ids[i].group < f->map->shard_count && found_is_newer(&f->logs[ids[i].group], &ids[i])) {

@@ -248,9 +248,8 @@ static dkv_err rebuild_shard(const struct rebuild *r, uint32_t shard, const stru
     }
     image_free(&image);
     if (err != DKV_OK) {
-        buf_printf(why, "shard %" PRIu32 " of node %s: %s", shard,
-                   map_node(r->plan->map, r->plan->at[r->plan->shards[shard].from].node)->name,
-                   err_text(err));
+        buf_printf(why, "shard %" PRIu32 " of node %s", shard,
+                   map_node(r->plan->map, r->plan->at[r->plan->shards[shard].from].node)->name);
     }
     return err;
 }
@@ -262,7 +261,7 @@ static dkv_err rebuild_directory(const struct rebuild *r, size_t directory, stru
     struct rebuild_logs logs = {.plan = r->plan, .directory = directory};
     logs.saved = mem_zalloc(shards, sizeof *logs.saved);
     if (logs.saved == NULL) {
-        buf_put_text(why, err_text(DKV_NO_MEMORY));
+        buf_put_text(why, "the list of shards");
         return DKV_NO_MEMORY;
     }
     dkv_err err = rebuild_read(&logs, r->sources[directory].journal, why);
@@ -287,7 +286,7 @@ static dkv_err rebuild_empty(const struct rebuild *r, struct buf *why)
         }
         image_free(&image);
         if (err != DKV_OK) {
-            buf_printf(why, "shard %" PRIu32 ": %s", i, err_text(err));
+            buf_printf(why, "shard %" PRIu32, i);
         }
     }
     return err;
@@ -298,7 +297,7 @@ dkv_err rebuild_files(const struct rebuild *r, struct buf *why)
     for (uint32_t i = 0; i < r->map->node_count; i++) {
         dkv_err err = maps_write_first(r->files[i], r->map);
         if (err != DKV_OK) {
-            buf_printf(why, "the file map of node %s: %s", r->map->nodes[i].name, err_text(err));
+            buf_printf(why, "the file map of node %s", r->map->nodes[i].name);
             return err;
         }
     }

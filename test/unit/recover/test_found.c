@@ -559,11 +559,12 @@ START_TEST(a_disk_that_fails_is_told)
 END_TEST
 
 static const struct disk_ops *sound_ops;
+static dkv_err open_err;
 
 static dkv_err open_no_snapshot(struct disk *disk, const char *name, struct disk_file **out)
 {
     struct snapfile_id id;
-    return snapfile_parse_name(name, &id) ? DKV_IO : sound_ops->open(disk, name, out);
+    return snapfile_parse_name(name, &id) ? open_err : sound_ops->open(disk, name, out);
 }
 
 /* It may be whole: to go on without it would give up what another try can save. */
@@ -572,15 +573,16 @@ START_TEST(a_snapshot_that_cannot_be_read_is_not_taken_for_lost_whether_marked_o
     struct disk *disk = memdisk_disk(files);
     struct disk_ops ops = *disk->ops;
     put_snapshot(1, 5, 2, &one);
-    if (_i == 1) {
+    if (_i % 2 == 1) {
         mark(1, 5, 2, true);
     }
+    open_err = _i < 2 ? DKV_IO : DKV_NO_SPACE;
     ops.open = open_no_snapshot;
     sound_ops = disk->ops;
     disk->ops = &ops;
     dkv_err err = read_it();
     disk->ops = sound_ops;
-    ck_assert_int_eq(err, DKV_IO);
+    ck_assert_int_eq(err, open_err);
 }
 END_TEST
 
@@ -652,7 +654,7 @@ Suite *found_suite(void)
     tcase_add_test(c, a_name_stands_in_for_a_lost_journal_and_is_held_against_one_that_is_there);
     tcase_add_test(c, a_journal_beside_the_map_of_another_cluster_is_refused);
     tcase_add_test(c, a_disk_that_fails_is_told);
-    tcase_add_loop_test(c, a_snapshot_that_cannot_be_read_is_not_taken_for_lost_whether_marked_or_not, 0, 2);
+    tcase_add_loop_test(c, a_snapshot_that_cannot_be_read_is_not_taken_for_lost_whether_marked_or_not, 0, 4);
     tcase_add_test(c, memory_may_run_out_anywhere);
     tcase_add_test(c, nothing_is_written);
     suite_add_tcase(s, c);
