@@ -48,16 +48,15 @@ static void get_print_meta(const struct reply *rep)
     text_escape(rep->node, NODE_NAME_MAX, &names);
     buf_put_text(&names, " leader=");
     text_escape(slice_or(rep->leader, "-"), NODE_NAME_MAX, &names);
+    char stale[24] = "unknown";
+    if (rep->has_bound) {
+        snprintf(stale, sizeof stale, "%" PRIu64, rep->stale_ms);
+    }
     fprintf(stderr,
             "id=%" PRIu64 " version=%" PRIu64 " ttl_ms=%" PRIu64 " shard=%u %s index=%" PRIu64
-            " epoch=%" PRIu64 " consistency=%s ",
+            " epoch=%" PRIu64 " consistency=%s stale_ms=%s\n",
             rep->id, rep->version, rep->ttl_ms, (unsigned)rep->shard, buf_text(&names), rep->index,
-            rep->epoch, consistency_name(rep->consistency));
-    if (rep->has_bound) {
-        fprintf(stderr, "stale_ms=%" PRIu64 "\n", rep->stale_ms);
-    } else {
-        fprintf(stderr, "stale_ms=unknown\n");
-    }
+            rep->epoch, consistency_name(rep->consistency), stale);
     buf_fini(&names);
 }
 

@@ -12,7 +12,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define OUT_SHOWN_MAX 1000 /* bytes of a detail */
+#define OUT_SHOWN_MAX 1000  /* bytes of a detail */
+#define OUT_WORDS_MAX 16384 /* bytes of a message: room for two paths, or a list of all shards */
 
 /* Told where it is found: later nobody knows the reason. A reader who has seen enough is no news. */
 static void out_tell_lost(void)
@@ -110,11 +111,12 @@ bool out_has_color(const struct ctl *ctl)
     return !ctl->no_color && (no_color == NULL || no_color[0] == '\0');
 }
 
+/* In one write, so that the lines of processes with one stderr do not get into each other. */
 __attribute__((format(printf, 1, 0))) static void out_words(const char *format, va_list args)
 {
-    fputs("dkvctl: ", stderr);
-    vfprintf(stderr, format, args);
-    fputc('\n', stderr);
+    char words[OUT_WORDS_MAX];
+    vsnprintf(words, sizeof words, format, args);
+    fprintf(stderr, "dkvctl: %s\n", words);
 }
 
 void out_error(const char *format, ...)

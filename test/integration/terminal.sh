@@ -156,6 +156,10 @@ if command -v strace >/dev/null; then
     ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 6 strace -o /dev/null -e inject=recvfrom:signal=TERM:when=2 \
         "$BIN/dkvctl" -e "$ENDPOINTS" -t 20s <<<$'put in-time yes\nput too-late yes'
     expect 3 ctl get too-late
+
+    # A message is one write: those of commands that run side by side do not get into each other.
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 2 strace -o "$DIR/calls" "$BIN/dkvctl" get --no-such-flag
+    [[ $(grep -c '^write(2,' "$DIR/calls") == 1 ]] || fail "a message in pieces: $(grep '^write(2,' "$DIR/calls")"
 else
     say "NOT SHOWN: needs strace"
 fi
