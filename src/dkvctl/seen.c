@@ -5,12 +5,11 @@
 #include "dkvctl/ctl.h"
 #include "dkvctl/data.h"
 #include "dkvctl/input.h"
+#include "dkvctl/outfile.h"
 #include "dkvctl/output.h"
 
 #include <errno.h>
 #include <libgen.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -62,43 +61,18 @@ static int seen_read(const struct ctl *ctl, struct token *out)
     return code;
 }
 
-/* All of it, on the disk. */
-static bool seen_put_file(int fd, struct slice text, mode_t mode)
+static int seen_replace_file(const struct ctl *ctl, struct slice text)
 {
-    while (text.len > 0) {
-        ssize_t n = write(fd, text.data, text.len);
-        if (n < 0 && errno != EINTR) {
-            return false;
-        }
-        size_t done = n < 0 ? 0 : (size_t)n;
-        text = slice_of(text.data + done, text.len - done);
+    struct outfile file = {.what = "--session", .path = ctl->session_text, .mode = SEEN_MODE};
+    int code = outfile_open(&file);
+    if (code == 0) {
+        code = outfile_write(&file, text);
     }
-    return fchmod(fd, mode) == 0 && fsync(fd) == 0;
-}
-
-static bool seen_replace_file(const char *path, struct buf *temporary, struct slice text)
-{
-    buf_printf(temporary, "%s.XXXXXX", path);
-    buf_put_u8(temporary, 0);
-    if (!buf_ok(temporary)) {
-        errno = ENOMEM;
-        return false;
+    if (code == 0) {
+        code = outfile_finish(&file);
     }
-    char *name = (char *)temporary->data;
-    int fd = mkstemp(name);
-    if (fd < 0) {
-        return false;
-    }
-    struct stat st;
-    bool ok = seen_put_file(fd, text, stat(path, &st) == 0 ? st.st_mode & 0777u : SEEN_MODE);
-    ok = close(fd) == 0 && ok;
-    ok = ok && rename(name, path) == 0;
-    if (!ok) {
-        int why = errno;
-        unlink(name);
-        errno = why;
-    }
-    return ok;
+    outfile_close(&file);
+    return code;
 }
 
 /* Whether the file can be replaced: else that is said now, and not after a write was done. In place of a link
@@ -106,7 +80,7 @@ static bool seen_replace_file(const char *path, struct buf *temporary, struct sl
 static int seen_check_file(const struct ctl *ctl)
 {
     struct stat st;
-    if (lstat(ctl->session_text, &st) == 0 && !S_ISREG(st.st_mode)) {
+    if (strcmp(ctl->session_text, "-") == 0 || (lstat(ctl->session_text, &st) == 0 && !S_ISREG(st.st_mode))) {
         return seen_fail(ctl, "is not a regular file", CTL_EXIT_USAGE);
     }
     char *path = mem_text(slice_str(ctl->session_text));
@@ -135,21 +109,13 @@ static int seen_save_file(struct ctl *ctl, struct seen *s)
 {
     struct token there;
     struct buf text = {0};
-    struct buf temporary = {0};
     int code = seen_read(ctl, &there);
     if (code != CTL_GO) {
         return code;
     }
     token_merge(&s->token, &there);
     token_fini(&there);
-    if (seen_format(s, &text) != DKV_OK) {
-        code = out_no_memory();
-    } else if (!seen_replace_file(ctl->session_text, &temporary, buf_slice(&text))) {
-        code = seen_fail(ctl, strerror(errno), err_exit_code(DKV_IO));
-    } else {
-        code = 0;
-    }
-    buf_fini(&temporary);
+    code = seen_format(s, &text) == DKV_OK ? seen_replace_file(ctl, buf_slice(&text)) : out_no_memory();
     buf_fini(&text);
     return code;
 }

@@ -2,9 +2,8 @@
  * carries it from one run to the next.
  *
  * There is a session with --session FILE or --consistency session; without either, requests carry no token.
- * The file holds the token's text and a newline. It is read once and replaced as a whole (a temporary file
- * beside it, renamed) after each command that saw something new; what another dkvctl put there meanwhile is
- * merged. */
+ * The file holds the token's text and a newline. It is read once and replaced as a whole (outfile.h) after
+ * each command that saw something new; what another dkvctl put there meanwhile is merged. */
 #ifndef DKV_DKVCTL_SEEN_H
 #define DKV_DKVCTL_SEEN_H
 

@@ -47,6 +47,18 @@ expect 0 ctl --session "$DIR/foreign" get "$key"
 expect 0 ctl --session "$DIR/foreign" get "$key"
 [[ $ERR == '' ]] || fail "said '$ERR'"
 
+say "a command that is killed while it saves the session leaves the file as it was, and nothing beside it"
+if command -v strace >/dev/null; then
+    mkdir "$DIR/kept"
+    cp "$session" "$DIR/kept/session"
+    expect 137 strace -o /dev/null -e inject=fsync:signal=KILL \
+        "$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/kept/session" put "$key" new
+    [[ $(ls "$DIR/kept") == session ]] || fail "left: $(ls "$DIR/kept")"
+    cmp "$session" "$DIR/kept/session" || fail "the session was changed"
+else
+    say "NOT SHOWN: needs strace"
+fi
+
 say "commands of one run are one session"
 expect_out $'OK\nfrom a pipe' eval 'printf "put %s \"from a pipe\"\nget %s\n" "$key" "$key" | ctl -c session'
 
@@ -73,6 +85,7 @@ printf 'no token\n' >"$DIR/bad"
 expect 2 ctl --session "$DIR/bad" get "$key"
 ln -s "$session" "$DIR/link"
 expect 2 ctl --session "$DIR/link" get "$key"
+expect 2 ctl --session - get "$key"
 expect 2 ctl -c session --max-stale 1s get "$key"
 expect 2 ctl --max-stale 0s get "$key"
 expect 2 ctl -c sometimes get "$key"
