@@ -43,21 +43,21 @@ static struct json *get_json(const struct get *g, struct slice key, const struct
 
 static void get_print_meta(const struct reply *rep)
 {
-    struct buf names = {0};
-    buf_put_text(&names, "node=");
-    text_escape(rep->node, NODE_NAME_MAX, &names);
-    buf_put_text(&names, " leader=");
-    text_escape(slice_or(rep->leader, "-"), NODE_NAME_MAX, &names);
-    char stale[24] = "unknown";
+    struct buf line = {0};
+    buf_printf(&line, "id=%" PRIu64 " version=%" PRIu64 " ttl_ms=%" PRIu64 " shard=%u node=", rep->id,
+               rep->version, rep->ttl_ms, (unsigned)rep->shard);
+    text_escape(rep->node, NODE_NAME_MAX, &line);
+    buf_put_text(&line, " leader=");
+    text_escape(slice_or(rep->leader, "-"), NODE_NAME_MAX, &line);
+    buf_printf(&line, " index=%" PRIu64 " epoch=%" PRIu64 " consistency=%s ", rep->index, rep->epoch,
+               consistency_name(rep->consistency));
     if (rep->has_bound) {
-        snprintf(stale, sizeof stale, "%" PRIu64, rep->stale_ms);
+        buf_printf(&line, "stale_ms=%" PRIu64 "\n", rep->stale_ms);
+    } else {
+        buf_put_text(&line, "stale_ms=unknown\n");
     }
-    fprintf(stderr,
-            "id=%" PRIu64 " version=%" PRIu64 " ttl_ms=%" PRIu64 " shard=%u %s index=%" PRIu64
-            " epoch=%" PRIu64 " consistency=%s stale_ms=%s\n",
-            rep->id, rep->version, rep->ttl_ms, (unsigned)rep->shard, buf_text(&names), rep->index,
-            rep->epoch, consistency_name(rep->consistency), stale);
-    buf_fini(&names);
+    fputs(buf_text(&line), stderr);
+    buf_fini(&line);
 }
 
 /* As --hex and --base64 want it; else as it is. */

@@ -48,6 +48,12 @@ struct holder {
     struct child child;
 };
 
+static void lock_set_timer(struct holder *h, uv_timer_cb cb, uint64_t ms, uint64_t repeat_ms)
+{
+    uv_update_time(h->timer.loop);
+    uv_timer_start(&h->timer, cb, ms, repeat_ms);
+}
+
 /* ---- signals ------------------------------------------------------------------------------------------ */
 
 static void lock_on_no_answer(uv_timer_t *timer)
@@ -66,7 +72,7 @@ static void lock_on_signal(void *ctx, int number)
         session_end_by(h->ctl, number);
     } else if (h->ended_by == 0) {
         h->ended_by = number;
-        uv_timer_start(&h->timer, lock_on_no_answer, LEAVE_MS, 0);
+        lock_set_timer(h, lock_on_no_answer, LEAVE_MS, 0);
     }
 }
 
@@ -80,8 +86,7 @@ static void lock_on_pause_over(uv_timer_t *timer)
 /* Until then, or until a signal comes. */
 static void lock_pause(struct holder *h, uint64_t ms)
 {
-    uv_update_time(h->timer.loop);
-    uv_timer_start(&h->timer, lock_on_pause_over, ms, 0);
+    lock_set_timer(h, lock_on_pause_over, ms, 0);
     while (h->ended_by == 0 && uv_is_active((uv_handle_t *)&h->timer)) {
         uv_run(h->timer.loop, UV_RUN_ONCE);
     }
@@ -274,7 +279,7 @@ static int lock_run(struct holder *h)
     child_set(&h->child, "DKV_LOCK", h->name);
     child_set(&h->child, "DKV_FENCE", slice_str(token));
     lock_heed_signals(h);
-    uv_timer_start(&h->timer, lock_on_tick, TICK_MS, TICK_MS);
+    lock_set_timer(h, lock_on_tick, TICK_MS, TICK_MS);
     int code = child_start(&h->child, loop);
     while (!h->child.gone || h->asking) {
         uv_run(loop, UV_RUN_ONCE);
@@ -305,8 +310,8 @@ static int lock_hold(struct holder *h)
         code = lock_run_in_session(h);
     }
     lock_give_back(h);
-    lock_heed_signals(h);
     session_unguard(h->ctl);
+    lock_heed_signals(h);
     uv_close((uv_handle_t *)&h->timer, NULL);
     uv_run(loop, UV_RUN_NOWAIT); /* it is closed before its memory goes */
     return h->is_lost ? err_exit_code(DKV_CONDITION) : code;

@@ -124,6 +124,9 @@ int outfile_open(struct outfile *f)
     }
     int fd = in_place ? open(f->path, O_WRONLY | O_TRUNC | O_CLOEXEC)
                       : outfile_make(f, there ? st.st_mode & 0777 : f->mode);
+    if (fd >= 0 && there && !in_place) {
+        (void)fchmod(fd, st.st_mode & 0777); /* what the umask took; not every file system has modes */
+    }
     return outfile_take(f, fd);
 }
 

@@ -17,7 +17,7 @@
 struct outfile {
     const char *what;      /* in: the command, for messages */
     const char *path;      /* in: "-": standard output */
-    mode_t mode;           /* in: of a new file, before the umask */
+    mode_t mode;           /* in: of a new file, before the umask; one that is replaced keeps its own */
     bool reader_left;      /* out: of standard output; that is no news, and nothing was said */
     FILE *out;             /* private, as what follows */
     char target[PATH_MAX]; /* path, or where it leads if it is a link to a file */

@@ -114,9 +114,12 @@ bool out_has_color(const struct ctl *ctl)
 /* In one write, so that the lines of processes with one stderr do not get into each other. */
 __attribute__((format(printf, 1, 0))) static void out_words(const char *format, va_list args)
 {
-    char words[OUT_WORDS_MAX];
-    vsnprintf(words, sizeof words, format, args);
-    fprintf(stderr, "dkvctl: %s\n", words);
+    char line[OUT_WORDS_MAX] = "dkvctl: ";
+    size_t len = strlen(line);
+    vsnprintf(line + len, sizeof line - len, format, args);
+    len = strlen(line);
+    line[len] = '\n';
+    fwrite(line, 1, len + 1, stderr);
 }
 
 void out_error(const char *format, ...)

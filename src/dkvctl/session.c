@@ -1,8 +1,8 @@
 /* session.c - one client on one loop.
  *
  * A call runs the loop until its callback has fired. The signals that end a command are blocked meanwhile,
- * and read from a signalfd(2); between calls they end the process by themselves. So does one that came too
- * late to be read, which a handler of libuv would have swallowed. */
+ * and read from a signalfd(2); between calls they end the process by themselves. With handlers of libuv, one
+ * that came in the last turn of the loop would be lost. */
 #include "dkvctl/session.h"
 
 #include "base/clock.h"
@@ -72,6 +72,7 @@ static bool session_open_signals(struct session *s)
     for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
         if (process_is_told_to_end_by(process_end_signals[i])) {
             sigaddset(&s->ends, process_end_signals[i]);
+            (void)signal(process_end_signals[i], SIG_DFL); /* else ignored between calls, but not in them */
         }
     }
     s->signal_fd = signalfd(-1, &s->ends, SFD_NONBLOCK | SFD_CLOEXEC);
@@ -175,9 +176,8 @@ static void session_leave(struct ctl *ctl)
 void session_end_by(struct ctl *ctl, int number)
 {
     session_leave(ctl);
-    (void)signal(number, SIG_DFL);
     raise(number);
-    session_unguard(ctl);
+    pthread_sigmask(SIG_UNBLOCK, &ctl->session->ends, NULL);
     _Exit(128 + number); /* process 1 outlives the signal */
 }
 
@@ -223,6 +223,7 @@ void session_hear(struct ctl *ctl)
 void session_unguard(struct ctl *ctl)
 {
     if (ctl->session != NULL) {
+        session_read_signals(ctl->session);
         ctl->session->on_signal = NULL;
         pthread_sigmask(SIG_UNBLOCK, &ctl->session->ends, NULL);
     }
@@ -274,7 +275,8 @@ static void session_on_reply(struct client_call *call)
 static bool session_on_interrupt(void *ctx)
 {
     const struct session *s = ctx;
-    return (s->call.sent || s->done) && op_is_change(s->call.request.op);
+    bool may_be_done = s->done ? s->reply.err == DKV_OK || s->reply.err == DKV_UNKNOWN : s->call.sent;
+    return may_be_done && op_is_change(s->call.request.op);
 }
 
 /* What is left of the command's time, at least a moment. */
@@ -367,7 +369,6 @@ dkv_err session_call(struct ctl *ctl, const struct request *req, struct reply *r
     s->call.reply = s->reply;
     seen_take(ctl, &s->call.request, &s->reply);
     if (guards) {
-        session_hear(ctl);
         session_unguard(ctl);
     }
     session_trace(ctl, &s->call, begun_us);

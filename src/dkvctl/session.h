@@ -50,7 +50,7 @@ struct client *session_client(struct ctl *ctl);
 void session_trace(const struct ctl *ctl, const struct client_call *call, uint64_t begun_us);
 
 /* From now until session_unguard() a signal that ends a command (net/process.h) does nothing but call
- * on_signal, from the loop or from session_hear(). One that is still unheard then ends the process. */
+ * on_signal, from the loop, from session_hear(), or at last from session_unguard(). */
 typedef void (*session_signal_cb)(void *ctx, int number);
 void session_catch(struct ctl *ctl, session_signal_cb on_signal, void *ctx);
 void session_hear(struct ctl *ctl);
@@ -60,8 +60,8 @@ void session_unguard(struct ctl *ctl);
  * returns whether a write is on its way. Then the exit code is 6. */
 void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx);
 
-/* Save output and session, and end the process by that signal. Who started it is to see that: a shell leaves
- * its loop only then. */
+/* Save output and session, and end the process by that signal, which was caught. Who started it is to see
+ * that: a shell leaves its loop only then. */
 _Noreturn void session_end_by(struct ctl *ctl, int number);
 
 /* All endpoints of the cluster: those given and those the first node names. At least one; at most max. nodes:

@@ -59,6 +59,12 @@ else
     say "NOT SHOWN: needs strace"
 fi
 
+say "the file keeps its mode"
+cp "$session" "$DIR/shared"
+chmod 664 "$DIR/shared"
+(umask 077 && expect_out OK ctl --session "$DIR/shared" put "$key" shared)
+[[ $(stat -c %a "$DIR/shared") == 664 ]] || fail "it has $(stat -c %a "$DIR/shared")"
+
 say "commands of one run are one session"
 expect_out $'OK\nfrom a pipe' eval 'printf "put %s \"from a pipe\"\nget %s\n" "$key" "$key" | ctl -c session'
 

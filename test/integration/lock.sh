@@ -106,7 +106,7 @@ node_start "$victim"
 if command -v strace >/dev/null; then
     for call in sendto recvfrom; do
         ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 143 strace -o /dev/null -e "inject=$call:signal=TERM:when=2" \
-            "$BIN/dkvctl" -e "$ENDPOINTS" lock free -- touch "$DIR/ran"
+            "$BIN/dkvctl" -e "$(client_of "$(leader_of free)")" lock free -- touch "$DIR/ran"
         [[ ! -e $DIR/ran ]] || fail "a command ran after a signal at $call"
         expect 0 ctl lock free --wait 0s -- true
     done
@@ -234,7 +234,7 @@ wait "$holder" || code=$?
 process_is_gone "$(<"$DIR/job.pid")" || fail "a job of the command went on without the lock"
 say "a holder that lost its lock was ended"
 
-# A waiter does not outlast a signal for its whole --timeout, and says what it leaves. One that has reached no node leaves nothing.
+# A waiter does not outlast a signal for its whole --timeout, and says what it leaves; nothing, if it has reached no node.
 ends_by_sigterm "$waiter"
 [[ $(<"$DIR/said") == *'lock: no answer; '* ]] || fail "a waiter without a quorum said: $(<"$DIR/said")"
 "$BIN/dkvctl" -e "$(client_of n1)" -t 60s lock "$lock" -- true 2>"$DIR/said" &

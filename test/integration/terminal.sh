@@ -127,6 +127,19 @@ else
     say "NOT SHOWN: what a terminal gets needs pseudo-terminals (/dev/pts)"
 fi
 
+# A signal that comes with an answer, the second after the greeting's, is not kept until the next line was sent.
+if command -v strace >/dev/null; then
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 6 strace -o /dev/null -e inject=recvfrom:signal=TERM:when=2 \
+        "$BIN/dkvctl" -e "$(client_of "$(leader_of in-time)")" -t 20s <<<$'put in-time yes\nput too-late yes'
+    expect 3 ctl get too-late
+
+    # A message is one write: those of commands that run side by side do not get into each other.
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 2 strace -o "$DIR/calls" "$BIN/dkvctl" get --no-such-flag
+    [[ $(grep -c '^write(2,' "$DIR/calls") == 1 ]] || fail "a message in pieces: $(grep '^write(2,' "$DIR/calls")"
+else
+    say "NOT SHOWN: needs strace"
+fi
+
 # Both followers are frozen: the leader takes the write into its log, and nobody can confirm it.
 leader=$(leader_of text)
 mkfifo "$DIR/commands"
@@ -150,16 +163,3 @@ for name in "${NAMES[@]}"; do
     [[ $name == "$leader" ]] || node_signal CONT "$name"
 done
 say "Ctrl-C: 6 when a write was on its way, else 130"
-
-# A signal that comes with an answer, the second after the greeting's, is not kept until the next line was sent.
-if command -v strace >/dev/null; then
-    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 6 strace -o /dev/null -e inject=recvfrom:signal=TERM:when=2 \
-        "$BIN/dkvctl" -e "$ENDPOINTS" -t 20s <<<$'put in-time yes\nput too-late yes'
-    expect 3 ctl get too-late
-
-    # A message is one write: those of commands that run side by side do not get into each other.
-    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 2 strace -o "$DIR/calls" "$BIN/dkvctl" get --no-such-flag
-    [[ $(grep -c '^write(2,' "$DIR/calls") == 1 ]] || fail "a message in pieces: $(grep '^write(2,' "$DIR/calls")"
-else
-    say "NOT SHOWN: needs strace"
-fi
