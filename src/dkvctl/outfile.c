@@ -122,10 +122,10 @@ int outfile_open(struct outfile *f)
         errno = ENAMETOOLONG;
         return outfile_refuse(f);
     }
-    int fd = in_place ? open(f->path, O_WRONLY | O_TRUNC | O_CLOEXEC)
-                      : outfile_make(f, there ? st.st_mode & 0777 : f->mode);
+    mode_t mode = there ? st.st_mode & 0777 : f->mode;
+    int fd = in_place ? open(f->path, O_WRONLY | O_TRUNC | O_CLOEXEC) : outfile_make(f, mode);
     if (fd >= 0 && there && !in_place) {
-        (void)fchmod(fd, st.st_mode & 0777); /* what the umask took; not every file system has modes */
+        (void)fchmod(fd, mode); /* what the umask took; not every file system has modes */
     }
     return outfile_take(f, fd);
 }
