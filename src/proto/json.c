@@ -6,10 +6,23 @@
 
 #include <jansson.h>
 
+/* jansson (2.14) parses on when it has no memory for a character: the string then lacks that one, or, if it
+ * was the closing quote, is copied beyond its end. So a parse gets no memory after it has lacked some. */
+static _Thread_local enum { PARSE_NONE, PARSE_RUNS, PARSE_STARVED } parse;
+
+static void *json_alloc(size_t len)
+{
+    void *p = parse == PARSE_STARVED ? NULL : mem_alloc(len);
+    if (p == NULL && parse == PARSE_RUNS) {
+        parse = PARSE_STARVED;
+    }
+    return p;
+}
+
 /* jansson keeps its allocator in a global, to be set before its first use. */
 __attribute__((constructor)) static void json_use_mem(void)
 {
-    json_set_alloc_funcs(mem_alloc, mem_free);
+    json_set_alloc_funcs(json_alloc, mem_free);
 }
 
 static json_t *json_inner(const struct json *v)
@@ -185,14 +198,17 @@ dkv_err json_parse(struct slice in, struct json **out, struct buf *why)
     }
     json_error_t error;
     const size_t flags = JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | JSON_ALLOW_NUL;
+    parse = PARSE_RUNS;
     json_t *root = json_loadb(in.len == 0 ? "" : (const char *)in.data, in.len, flags, &error);
+    bool starved = parse == PARSE_STARVED;
+    parse = PARSE_NONE;
+    if (starved) {
+        json_decref(root);
+        return DKV_NO_MEMORY;
+    }
     if (root != NULL) {
         *out = json_outer(root);
         return DKV_OK;
-    }
-    /* When it has no memory for a value, jansson says nothing at all. */
-    if (error.text[0] == '\0' || json_error_code(&error) == json_error_out_of_memory) {
-        return DKV_NO_MEMORY;
     }
     buf_printf(why, "line %d: ", error.line);
     text_escape(slice_str(error.text), sizeof error.text, why);

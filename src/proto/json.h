@@ -38,8 +38,8 @@ dkv_err json_dump(struct json *root, struct buf *out) MUST_CHECK; /* the same, a
 void json_free(struct json *root);
 
 /* Parse one whole document, at most JSON_DEPTH_MAX deep. DKV_MALFORMED: why gets line and reason; doubled
- * names, numbers beyond 64 bits signed, invalid UTF-8 and lone surrogates are refused too. DKV_NO_MEMORY; but
- * a string that could not be copied for lack of memory looks malformed to jansson. Free with json_free(). */
+ * names, numbers beyond 64 bits signed, invalid UTF-8 and lone surrogates are refused too. DKV_NO_MEMORY.
+ * Free with json_free(). */
 dkv_err json_parse(struct slice in, struct json **out, struct buf *why) MUST_CHECK;
 
 /* Access: NULL, 0 or false when of another type; root may be NULL. */

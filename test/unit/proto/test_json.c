@@ -179,7 +179,7 @@ START_TEST(parsing_survives_every_failed_allocation)
         mem_fail_after(n);
         err = json_parse(slice_str("{\"a\":[1,true,\"text\"],\"b\":{\"c\":null}}"), &root, &why);
         mem_fail_after(-1);
-        ck_assert(err == DKV_OK || err == DKV_NO_MEMORY || err == DKV_MALFORMED);
+        ck_assert(err == DKV_OK || err == DKV_NO_MEMORY);
         json_free(root);
         buf_fini(&why);
     }
