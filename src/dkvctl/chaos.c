@@ -263,8 +263,9 @@ static bool chaos_ask_status(const struct chaos *c, struct status_view *s, struc
            status_view_read(s, &rep) == DKV_OK && s->count == load_shards(c->load);
 }
 
-/* Every shard takes writes that began after all was healed. */
-static void course_heal_all(struct course *o)
+/* Whether every shard takes writes that began after all was healed. Once a node has failed, that is not
+ * waited for, and so not judged. */
+static bool course_heal_all(struct course *o)
 {
     struct chaos *c = o->chaos;
     uint64_t begin = session_now_us();
@@ -273,11 +274,13 @@ static void course_heal_all(struct course *o)
         uv_run(&o->loop, UV_RUN_ONCE);
     }
     chaos_close_event(c); /* the time until now is the last fault's */
-    c->stuck = !load_is_alive(c->load);
-    if (!c->stuck) {
+    bool is_alive = load_is_alive(c->load);
+    c->stuck = !is_alive && c->nodes.lost.len == 0;
+    if (is_alive) {
         chaos_say(c, "all is healed, and every shard takes writes %" PRIu64 " ms later",
                   (session_now_us() - begin) / 1000);
     }
+    return is_alive;
 }
 
 /* Is it led, and each of its replicas a voter that has the log up to index? If not, why says who is not. */
@@ -472,8 +475,7 @@ static void course_run(struct course *o)
     while (course_has_time(o) || o->hurting) {
         uv_run(&o->loop, UV_RUN_ONCE);
     }
-    course_heal_all(o);
-    if (!c->stuck && chaos_needs_all(c)) {
+    if (course_heal_all(o) && chaos_needs_all(c)) {
         course_catch_up(o);
     }
     course_end_load(o);

@@ -8,12 +8,12 @@
 #include "base/mem.h"
 #include "chaos/trace.h"
 #include "dkvctl/chaos.h"
+#include "dkvctl/datadir.h"
 #include "dkvctl/output.h"
 #include "dkvctl/words.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -30,14 +30,6 @@
 
 /* ---- folders ------------------------------------------------------------------------------------------ */
 
-static int chaos_remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
-{
-    (void)st;
-    (void)type;
-    (void)ftw;
-    return remove(path);
-}
-
 /* The cluster of a good run: its data and logs. */
 static void chaos_remove_nodes(const struct chaos *c)
 {
@@ -46,7 +38,7 @@ static void chaos_remove_nodes(const struct chaos *c)
     snprintf(l.dir, sizeof l.dir, "%s", c->dir);
     for (unsigned i = 1; i <= l.nodes; i++) {
         local_path(&l, i, "", path);
-        nftw(path, chaos_remove_one, 16, FTW_DEPTH | FTW_PHYS);
+        datadir_remove(path);
     }
     local_forget(&l);
 }
@@ -182,6 +174,9 @@ static int chaos_check(const struct chaos *c, uint32_t *kinds)
     }
     if (c->clients < 1 || c->clients > LOAD_CLIENTS_MAX || c->keys < 1 || c->keys > CHAOS_KEYS_MAX) {
         return ctl_usage_error(ctl, "--clients is 1 to %u, --keys 1 to %u", LOAD_CLIENTS_MAX, CHAOS_KEYS_MAX);
+    }
+    if (c->seed > JSON_NUMBER_MAX) {
+        return ctl_usage_error(ctl, "--seed is %" PRIu64 " at most", JSON_NUMBER_MAX);
     }
     if (c->value_bytes > TRACE_VALUE_BYTES_MAX) {
         return ctl_usage_error(ctl, "--value-size is %uK at most", TRACE_VALUE_BYTES_MAX >> 10);

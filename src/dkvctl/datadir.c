@@ -7,6 +7,8 @@
 #include "net/net.h"
 
 #include <errno.h>
+#include <ftw.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -36,10 +38,11 @@ int datadir_open(const char *what, struct net *net, const char *dir, const char 
         out_error("%s: %s is no data directory of a node: it has no folder %s", what, dir, name);
         code = CTL_EXIT_MISSING;
     } else {
-        code = err_exit_code(net_disk_open(net, buf_text(&path), out, &why));
-        if (code != 0) {
-            out_error("%s: %s", what, buf_text(&why));
+        dkv_err err = net_disk_open(net, buf_text(&path), out, &why);
+        if (err != DKV_OK) {
+            out_error("%s: %s", what, why.len > 0 ? buf_text(&why) : err_text(err));
         }
+        code = err_exit_code(err);
     }
     buf_fini(&path);
     buf_fini(&why);
@@ -58,4 +61,17 @@ int datadir_lock(const char *what, const char *dir, struct lockfile *lock)
         out_error("%s: %s cannot be locked: %s", what, dir, err_text(err));
     }
     return err_exit_code(err);
+}
+
+static int datadir_remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
+{
+    (void)st;
+    (void)type;
+    (void)ftw;
+    return remove(path);
+}
+
+void datadir_remove(const char *dir)
+{
+    nftw(dir, datadir_remove_one, 16, FTW_DEPTH | FTW_PHYS);
 }

@@ -1,6 +1,6 @@
-/* datadir.h - the data directory of a node that does not run, for commands that read it.
+/* datadir.h - the data directory of a node that does not run.
  *
- * What is wrong is said, after the words what; both return the exit code. */
+ * Those that take the words what say after them what is wrong, and return the exit code. */
 #ifndef DKV_DKVCTL_DATADIR_H
 #define DKV_DKVCTL_DATADIR_H
 
@@ -13,5 +13,8 @@ int datadir_open(const char *what, struct net *net, const char *dir, const char 
 
 /* Keep every dkvd away from it until the lock is dropped. */
 int datadir_lock(const char *what, const char *dir, struct lockfile *lock);
+
+/* Remove one that this process has made, as far as that goes. Links are not followed. */
+void datadir_remove(const char *dir);
 
 #endif

@@ -81,6 +81,16 @@ kill -CONT "$run"
 wait "$run" || fail "$(<"$DIR/late")"
 [[ -z $(awk '/ s  partition n/ && $1 >= 6' "$DIR/late") ]] || fail "$(<"$DIR/late")"
 
+say "a node that dies by itself is bad, and ends the run: shards that had no time are not blamed"
+"$BIN/dkvctl" chaos run --seconds 600 --seed 13 --faults slow-link --out "$DIR/out" >"$DIR/died" 2>&1 &
+run=$!
+OTHERS+=("$run")
+wait_until 60 "the load to begin" test -s "$DIR/out/13/history.jsonl"
+expect 0 "$BIN/dkvctl" cluster kill n3 --dir "$DIR/out/13"
+code=0
+wait "$run" || code=$?
+[[ $code == 9 && $(grep '^BAD: ' "$DIR/died") == 'BAD: n3 was killed by signal 9' ]] || fail "$code: $(<"$DIR/died")"
+
 say "a cluster of somebody else may compare its replicas late: the run says that it waits"
 NODES=1 REPLICAS=1 cluster_start
 "$BIN/dkvctl" -e "$ENDPOINTS" chaos run --seconds 5 --faults none --out "$DIR/out" >"$DIR/waiting" 2>&1 &
@@ -119,6 +129,7 @@ expect 2 chaos run --seconds 1
 expect 2 chaos run --nodes 2
 expect 2 chaos run --value-size 257K
 expect 2 chaos run --keys 9223372036854775808
+expect 2 chaos run --seed 9223372036854775808
 expect 2 chaos run --dir "$DIR" --faults partition
 expect 2 chaos run --dir "$DIR" --faults none
 expect 3 chaos run --dir "$DIR/none" --seed 4711
