@@ -454,6 +454,10 @@ static int recover_go_on(const struct recover *r, const struct recover_wish *wis
             "--yes");
         return CTL_EXIT_USAGE;
     }
+    if (!out_flush()) { /* nor could it be told how to start the new cluster */
+        out_error("recover: nothing was written, as the plan could not be printed");
+        return 1;
+    }
     return recover_apply(r->ctl, &r->plan, r->folders);
 }
 

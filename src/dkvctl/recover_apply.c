@@ -7,14 +7,15 @@
  *   4. apply_journal   one journal after the other, each with a loop of its own
  *   5. apply_rename    each directory gets its name
  *
- * What can go wrong: (2) something of that name is there already: nothing is made, for it may be a cluster in
- * use; (3, 4) the disk: what was made stays under its first name, and is of no use; (5) some have their names
- * and some have not: those of one run have one token, and the operator is told not to start any. */
+ * What can go wrong: (2) something of that name is there already, which may be a cluster in use; (3, 4) the
+ * disk; (5) some have their names and some have not: those of one run have one token, and the operator is
+ * told not to start any. In each case what this run has made and not renamed is removed. */
 #include "dkvctl/recover_apply.h"
 
 #include "base/limits.h"
 #include "base/mem.h"
 #include "dkvctl/ctl.h"
+#include "dkvctl/datadir.h"
 #include "dkvctl/output.h"
 #include "net/net.h"
 #include "recover/rebuild.h"
@@ -42,7 +43,8 @@ struct apply {
     struct map *map;
     struct ring *ring;
     struct found_source sources[NODES_MAX]; /* by directory */
-    struct disk *files[NODES_MAX];          /* of the new ones, by id - 1 */
+    bool is_making[NODES_MAX];     /* the same: this run has made its APPLY_MAKING, not yet renamed */
+    struct disk *files[NODES_MAX]; /* of the new ones, by id - 1 */
     uint8_t incarnations[NODES_MAX][INCARNATION_BYTES];
     struct buf why;
     dkv_err journal_err; /* of the journal being written */
@@ -163,6 +165,7 @@ static int apply_open(struct apply *a)
         }
         if (code == 0 && node != 0) {
             code = apply_make(a->folders[i]);
+            a->is_making[i] = code == 0;
         }
         if (code == 0 && node != 0) {
             code = apply_open_one(a, a->folders[i], APPLY_MAKING "/snapshots", &a->files[node - 1]);
@@ -185,6 +188,17 @@ static int apply_rename(const struct apply *a, const char *folder)
     buf_fini(&from);
     buf_fini(&to);
     return code;
+}
+
+/* It is of no use, takes room, and would be in the way of the next attempt. */
+static void apply_remove(const char *folder)
+{
+    struct buf path = {0};
+    const char *making = apply_path(folder, APPLY_MAKING, &path);
+    if (making != NULL) {
+        datadir_remove(making);
+    }
+    buf_fini(&path);
 }
 
 /* ---- journals ----------------------------------------------------------------------------------------- */
@@ -263,6 +277,7 @@ static int apply_all(struct apply *a)
     for (size_t i = 0; code == 0 && i < a->plan->n; i++) {
         if (apply_node(a, i) != 0) {
             code = apply_rename(a, a->folders[i]);
+            a->is_making[i] = code != 0;
         }
     }
     sync();
@@ -324,6 +339,11 @@ static void apply_fini(struct apply *a)
             }
         }
     }
+    for (size_t i = 0; i < a->plan->n; i++) {
+        if (a->is_making[i]) {
+            apply_remove(a->folders[i]);
+        }
+    }
     net_free(a->net);
     ring_free(a->ring);
     map_free(a->map);
@@ -352,6 +372,10 @@ int recover_apply(const struct ctl *ctl, const struct plan *plan, char **folders
         apply_tell_json(a);
     } else if (code == 0) {
         apply_tell(a);
+    }
+    if (code == 0 && !out_flush()) { /* the other flags follow from the plan */
+        out_error("recover: the new directories were made all the same; their --cluster-token is %s",
+                  a->token);
     }
     apply_fini(a);
     return code;

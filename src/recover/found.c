@@ -210,7 +210,7 @@ static dkv_err found_read_journal(struct found *f, struct disk *journal, struct 
     };
     dkv_err err = journal_read(journal, &replay, &f->damage);
     if (found_means_damage(err)) {
-        return DKV_OK;
+        return buf_ok(&f->damage) ? DKV_OK : DKV_NO_MEMORY; /* only the text tells of it */
     }
     buf_put(why, buf_slice(&f->damage));
     return err;
