@@ -19,6 +19,7 @@
  * for. */
 static atomic_int fail_after = -1;
 static atomic_bool abort_when_out;
+static atomic_bool has_failed;
 static atomic_uintptr_t heap_end = UINTPTR_MAX; /* when it was last looked at; at first nobody looks */
 
 static bool mem_refuses(void)
@@ -56,11 +57,15 @@ static void mem_watch_heap(const void *p)
 
 static void *mem_checked(void *p)
 {
-    if (p == NULL && atomic_load_explicit(&abort_when_out, memory_order_relaxed)) {
+    if (p != NULL) {
+        mem_watch_heap(p);
+        return p;
+    }
+    if (atomic_load_explicit(&abort_when_out, memory_order_relaxed)) {
         log_fatal(LOG_ABORT, "event=out_of_memory");
     }
-    mem_watch_heap(p);
-    return p;
+    atomic_store_explicit(&has_failed, true, memory_order_relaxed);
+    return NULL;
 }
 
 void *mem_alloc(size_t len)
@@ -108,6 +113,11 @@ void mem_for_much_data(void)
     mallopt(M_TRIM_THRESHOLD, 1 << 30);
     mallopt(M_TOP_PAD, HEAP_STEP_BYTES);
     atomic_store_explicit(&heap_end, (uintptr_t)sbrk(0), memory_order_relaxed);
+}
+
+bool mem_has_failed(void)
+{
+    return atomic_load_explicit(&has_failed, memory_order_relaxed);
 }
 
 void mem_abort_when_out(void)

@@ -43,6 +43,9 @@ static inline void mem_prefetch(const void *p, size_t len)
  * up. */
 void mem_for_much_data(void);
 
+/* An allocation has failed in this process, at any time. */
+bool mem_has_failed(void);
+
 /* From now on running out of memory ends the process with a message. */
 void mem_abort_when_out(void);
 

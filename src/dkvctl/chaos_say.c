@@ -266,5 +266,8 @@ int chaos_conclude(struct chaos *c)
     }
     bool good = blame.len == 0;
     buf_fini(&blame);
+    if (good && mem_has_failed()) {
+        return out_no_memory(); /* only texts tell of what is bad */
+    }
     return good ? 0 : CTL_EXIT_CHECK;
 }

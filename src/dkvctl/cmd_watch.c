@@ -2,6 +2,7 @@
  *
  * Long polls one after the other, each from where the last one ended. The cursor of a line is the place right
  * behind its event, so whoever has dealt with that line goes on from there and misses nothing. */
+#include "base/mem.h"
 #include "dkvctl/child.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/data.h"
@@ -46,13 +47,14 @@ static void watch_format_cursor(const struct watching *w, struct buf *text)
     buf_fini(&bytes);
 }
 
-/* For whoever goes on later. */
+/* For whoever goes on later; not one that may lack a place, for lack of memory. */
 static void watch_tell_cursor(const struct watching *w)
 {
     struct buf text = {0};
     watch_format_cursor(w, &text);
-    if (text.len > 0) {
-        fprintf(stderr, "dkvctl: watch: --since %s goes on from here\n", buf_text(&text));
+    const char *cursor = buf_text(&text);
+    if (text.len > 0 && !mem_has_failed()) {
+        fprintf(stderr, "dkvctl: watch: --since %s goes on from here\n", cursor);
     }
     buf_fini(&text);
 }
@@ -143,8 +145,6 @@ static void watch_ask(struct watching *w)
 {
     uint64_t quarter = w->ctl->timeout_ms / 4;
     uint64_t begun_us = session_now_us();
-    buf_reset(&w->encoded);
-    token_encode(&w->cursor, &w->encoded);
     w->req.token = buf_slice(&w->encoded);
     w->req.timeout_ms = (uint32_t)(quarter < POLL_MS_MAX ? quarter : POLL_MS_MAX);
     w->req.timeout_ms = w->started ? w->req.timeout_ms : (uint32_t)w->ctl->timeout_ms;
@@ -239,6 +239,12 @@ static void watch_missed(struct watching *w)
 
 static void watch_step(struct watching *w)
 {
+    buf_reset(&w->encoded);
+    token_encode(&w->cursor, &w->encoded);
+    if (mem_has_failed()) { /* a cursor that lacks a place would pass over events */
+        w->code = out_no_memory();
+        return;
+    }
     watch_ask(w);
     if (w->reply.err == DKV_OK) {
         watch_take(w);
@@ -291,6 +297,9 @@ static int watch_since(struct watching *w, const char *since)
     buf_fini(&bytes);
     if (err == DKV_OK && !w->cursor.now) {
         return CTL_GO;
+    }
+    if (err == DKV_NO_MEMORY) {
+        return out_no_memory();
     }
     return ctl_usage_error(w->ctl, "--since takes a cursor as watch prints it");
 }

@@ -1,6 +1,7 @@
 /* ctl_lines.c - commands a line each: from a pipe. */
 #include "dkvctl/ctl.h"
 
+#include "base/mem.h"
 #include "dkvctl/input.h"
 #include "dkvctl/output.h"
 #include "dkvctl/words.h"
@@ -26,6 +27,9 @@ static int ctl_run_line_words(struct ctl *ctl, const struct words *w)
 
 int ctl_run_line(struct ctl *ctl, struct slice line, bool *done)
 {
+    if (mem_has_failed()) {
+        return out_no_memory(); /* it would be done, and its answer not printed: see output.h */
+    }
     struct words words;
     struct buf why = {0};
     int code = 0;

@@ -91,7 +91,7 @@ static int data_value_fetch(struct ctl *ctl, struct data_value *v, const char *f
         err = input_read_file(from + 1, max, &v->text);
     } else {
         buf_put_text(&v->text, from);
-        err = buf_ok(&v->text) ? DKV_OK : DKV_NO_MEMORY;
+        return buf_ok(&v->text) ? CTL_GO : out_no_memory();
     }
     return err == DKV_OK ? CTL_GO : err_exit_code(err);
 }
@@ -107,6 +107,9 @@ static int data_value_decode(struct ctl *ctl, struct data_value *v)
     } else if (!v->hex && !v->base64) {
         buf_put(&v->bytes, buf_slice(&v->text));
         err = buf_ok(&v->bytes) ? DKV_OK : DKV_NO_MEMORY;
+    }
+    if (err == DKV_NO_MEMORY) {
+        return out_no_memory();
     }
     if (err != DKV_OK) {
         out_error("%s: the value is not %s", ctl->command->name, v->hex ? "hex" : "base64");

@@ -1,6 +1,7 @@
 /* output.c - printing. */
 #include "dkvctl/output.h"
 
+#include "base/mem.h"
 #include "base/reader.h"
 #include "base/text.h"
 #include "dkvctl/ctl.h"
@@ -23,9 +24,28 @@ static void out_tell_lost(void)
     }
 }
 
+static bool is_cut; /* the output, for lack of memory */
+
+static void out_cut(void)
+{
+    if (!is_cut) {
+        out_error("%s: the output stops here", err_text(DKV_NO_MEMORY));
+    }
+    is_cut = true;
+}
+
+/* Once an allocation has failed, whatever is to be printed may lack a part. */
+static bool out_takes_more(void)
+{
+    if (mem_has_failed()) {
+        out_cut();
+    }
+    return !is_cut && !ferror(stdout);
+}
+
 void out_bytes(struct slice s)
 {
-    if (s.len > 0 && !ferror(stdout) && fwrite(s.data, 1, s.len, stdout) < s.len) {
+    if (out_takes_more() && s.len > 0 && fwrite(s.data, 1, s.len, stdout) < s.len) {
         out_tell_lost();
     }
 }
@@ -34,7 +54,7 @@ void out_printf(const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    if (!ferror(stdout) && vprintf(format, args) < 0) {
+    if (out_takes_more() && vprintf(format, args) < 0) {
         out_tell_lost();
     }
     va_end(args);
@@ -46,7 +66,7 @@ static void out_json_value(const struct json *v)
     if (json_put(v, &text) == DKV_OK) {
         out_bytes(buf_slice(&text));
     } else {
-        out_no_memory();
+        out_cut();
     }
     buf_fini(&text);
 }
@@ -76,7 +96,7 @@ void out_json_list(const struct ctl *ctl, struct json *root, const char *name)
         return;
     }
     if (list == NULL) { /* it was lost on the way */
-        out_no_memory();
+        out_cut();
     }
     for (size_t i = 0; i < json_len(list); i++) {
         out_json_value(json_at(list, i));
@@ -90,12 +110,12 @@ bool out_flush(void)
     if (!ferror(stdout) && fflush(stdout) != 0) {
         out_tell_lost();
     }
-    return !ferror(stdout);
+    return !is_cut && !ferror(stdout);
 }
 
 int out_finish(int code)
 {
-    return out_flush() || code != 0 ? code : 1;
+    return out_flush() || (code != 0 && code != CTL_EXIT_MISSING) ? code : 1;
 }
 
 bool out_is_terminal(void)
@@ -243,6 +263,9 @@ static void table_measure(const struct ctl *ctl, const struct table *t, size_t *
 void table_print(const struct ctl *ctl, struct table *t)
 {
     ensure(t->in_row == 0);
+    if (!out_takes_more()) {
+        return; /* the last cell may be half of one */
+    }
     size_t widths[TABLE_COLUMNS_MAX] = {0};
     bool raw = ctl->output == OUTPUT_RAW;
     bool bold = ctl->output == OUTPUT_TABLE && out_has_color(ctl) && out_is_terminal();

@@ -14,7 +14,8 @@
 struct ctl;
 struct reply;
 
-/* Data, to stdout. When it cannot be written that is said once, and nothing more is; see out_flush(). */
+/* Data, to stdout. When it cannot be written, or any allocation has failed before, that is said once, and
+ * nothing more is; see out_flush(). So what only builds a text to print need not check it. */
 void out_bytes(struct slice s);
 void out_printf(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
@@ -30,10 +31,11 @@ bool out_is_json(const struct ctl *ctl);
 /* A document that has a list of that name: as jsonl a line for each item and nothing else. Takes root. */
 void out_json_list(const struct ctl *ctl, struct json *root, const char *name);
 
-/* Hand over to the kernel what was printed. False: it could not be written. */
+/* Hand over to the kernel what was printed. False: not all of it was. */
 bool out_flush(void);
 
-/* At the end: code, or 1 when stdout could not be written (a reader that went away is no news). */
+/* At the end: code; but 1 for success or "not found" when not all could be printed (a reader that went away
+ * is no news). */
 int out_finish(int code);
 
 /* Whether stdout is one. */

@@ -1,6 +1,7 @@
 /* prompt.c - see prompt.h. */
 #include "dkvctl/prompt.h"
 
+#include "base/mem.h"
 #include "dkvctl/complete.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/edit.h"
@@ -260,10 +261,10 @@ int prompt_run(struct ctl *ctl)
     struct slice line;
     enum edit_end end = EDIT_CANCELED;
     bool more = true;
-    while (more && (end = edit_read(p.edit, &line)) != EDIT_CLOSED) {
+    while (more && !mem_has_failed() && (end = edit_read(p.edit, &line)) != EDIT_CLOSED) {
         more = end == EDIT_CANCELED || prompt_take(&p, line);
     }
     edit_free(p.edit);
     buf_fini(&p.past);
-    return 0;
+    return mem_has_failed() ? out_no_memory() : 0; /* no command would print any more: see output.h */
 }

@@ -215,9 +215,7 @@ void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx)
 
 void session_hear(struct ctl *ctl)
 {
-    if (ctl->session != NULL) {
-        session_read_signals(ctl->session);
-    }
+    session_read_signals(ctl->session);
 }
 
 void session_unguard(struct ctl *ctl)
@@ -231,7 +229,7 @@ void session_unguard(struct ctl *ctl)
 
 bool session_has_sent(const struct ctl *ctl)
 {
-    return ctl->session != NULL && ctl->session->call.attempts > 0;
+    return ctl->session->call.attempts > 0;
 }
 
 void session_trace(const struct ctl *ctl, const struct client_call *call, uint64_t begun_us)
@@ -267,6 +265,10 @@ static void session_on_reply(struct client_call *call)
 {
     struct session *s = CONTAINER(call, struct session, call);
     client_keep_reply(&call->reply, &s->reply, &s->keep);
+    if (call->reply.err == DKV_OK && s->reply.err != DKV_OK && op_is_change(call->request.op)) {
+        s->reply.err = DKV_UNKNOWN; /* any other error would say that it was not applied */
+        s->reply.detail = slice_str("the write was answered, but there is no memory for the answer");
+    }
     s->done = true;
     uv_stop(&s->loop); /* a call can end at its deadline, before the loop waits */
 }

@@ -51,6 +51,7 @@ integration_tests = \
 	test/integration/many-partial.sh \
 	test/integration/member-replace.sh \
 	test/integration/metrics.sh \
+	test/integration/no-memory.sh \
 	test/integration/no-quorum.sh \
 	test/integration/one-node.sh \
 	test/integration/only-replicas.sh \

@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# Whichever allocation of dkvctl fails, it does what it does otherwise or says that it failed: what it prints is the
+# beginning of what is right, it stores nothing else than it was given, and a write that was applied is not told as refused.
+# Plain: sanitizers bring their own allocator.
+source "$(dirname "$0")/../lib/cluster.sh"
+NODES=1
+REPLICAS=1
+SHARDS=2
+cluster_init "$@"
+if nm -D "$BIN/dkvctl" | grep -E '__[at]san_init' >/dev/null; then
+    say "NOT SHOWN: needs a build without sanitizers" && exit 77
+fi
+cluster_start
+cc -Wall -Werror -shared -fPIC -o "$DIR/starve.so" "$(dirname "$0")/../tools/starve.c" || fail "starve.c does not compile"
+ulimit -c 0
+
+# Sets code, OUT and ERR. False: it has fewer allocations, and none failed.
+starved() { # N ARGS...
+    rm -f "$DIR/starved"
+    code=0
+    OUT=$(timeout 20 env LD_PRELOAD="$DIR/starve.so" STARVE_AT="$1" STARVE_MARK="$DIR/starved" \
+        "$BIN/dkvctl" -e "$ENDPOINTS" "${@:2}" 2>"$DIR/stderr") || code=$?
+    ERR=$(<"$DIR/stderr")
+    [[ -e $DIR/starved ]]
+}
+
+# JUDGE is called after each run, and after a last one in which nothing fails, and whose exit code is $success.
+success=0
+each_allocation() { # JUDGE ARGS...
+    local n=1 aborts=0
+    while starved "$n" "${@:2}"; do
+        if ((code == 134)); then
+            ((++aborts == 1)) || fail "${*:2}: more aborts than libuv's, when its table of descriptors cannot grow"
+        elif [[ $code != "$success" && $ERR != *memory* ]]; then
+            fail "${*:2}, allocation $n: exit code $code, and it said: $ERR"
+        fi
+        "$1" || fail "${*:2}, allocation $n: not $1, with exit code $code: $OUT $ERR"
+        ((++n))
+    done
+    ((n > 10)) || fail "${*:2}: only $n allocations"
+    ((code == success)) || fail "${*:2}: exit code $code: $ERR"
+    "$1" || fail "${*:2}: not $1, with exit code $code: $OUT $ERR"
+    say "$2: $((n - 1)) allocations"
+}
+
+printed_right() { [[ $OUT == "$right" || ($code != "$success" && $right == "$OUT"*) ]]; }
+
+printing() { # ARGS...
+    expect "$success" ctl "$@"
+    right=$OUT
+    each_allocation printed_right "$@"
+}
+
+long=$(seq -s - 40)
+printf '{"key":"k1","value":"%s"}\n{"key":"k2","value":"%s"}\n' "$long" "$long" >"$DIR/lines"
+stored_right() {
+    local stored
+    stored=$(ctl -q export)
+    quiet ctl delete k1 k2
+    [[ $stored == "$(<"$DIR/lines")" ]] || { ((code != 0)) && ! grep . <<<"$stored" | grep -qvxFf "$DIR/lines"; }
+}
+each_allocation stored_right mput "@$DIR/lines" # as import, which has a thousand allocations more
+
+expect 0 ctl import "$DIR/lines"
+printing get k1 -o json
+printing scan -o jsonl
+printing scan -o table
+printing export
+printing help put
+success=3 printing get none k1
+
+
+# 1 and 6 leave open whether it was applied.
+told_right() {
+    case $code:$(ctl delete counter 2>/dev/null) in
+    0:1 | 1:? | 6:? | 8:0 | 134:0) return 0 ;;
+    *) return 1 ;;
+    esac
+}
+each_allocation told_right incr counter
+
+# The command ends the watch with 7 at the first event. One that lost its cursor would wait for the next.
+(exec "$BIN/dkvctl" -e "$ENDPOINTS" watch w -- false 2>"$DIR/watch.err") &
+watcher=$!
+OTHERS+=("$watcher")
+put_is_seen() { quiet ctl put w first && process_is_gone "$watcher"; }
+wait_until 20 "the watch to see a put" put_is_seen
+cursor=$(sed -nE 's/.*--since ([A-Za-z0-9_-]+) goes on.*/\1/p' "$DIR/watch.err")
+watched_right() {
+    [[ $code:$OUT =~ ^(7:first|8:|134:)$ ]] && [[ $ERR != *--since* || $ERR == *" $cursor "* ]]
+}
+success=7 each_allocation watched_right watch w --since "$cursor" -- sh -c 'cat; exit 7'
