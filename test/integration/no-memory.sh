@@ -7,7 +7,7 @@ NODES=1
 REPLICAS=1
 SHARDS=2
 cluster_init "$@"
-if nm -D "$BIN/dkvctl" | grep -E '__[at]san_init' >/dev/null; then
+if grep -q '__[at]san_init' "$BIN/dkvctl"; then
     say "NOT SHOWN: needs a build without sanitizers" && exit 77
 fi
 cluster_start
@@ -57,7 +57,7 @@ stored_right() {
     local stored
     stored=$(ctl -q export)
     quiet ctl delete k1 k2
-    [[ $stored == "$(<"$DIR/lines")" ]] || { ((code != 0)) && ! grep . <<<"$stored" | grep -qvxFf "$DIR/lines"; }
+    [[ $stored == "$(<"$DIR/lines")" ]] || { ((code != 0)) && ! grep -qvxF -e '' -f "$DIR/lines" <<<"$stored"; }
 }
 each_allocation stored_right mput "@$DIR/lines" # as import, which has a thousand allocations more
 
@@ -69,7 +69,6 @@ printing export
 printing help put
 success=3 printing get none k1
 
-
 # 1 and 6 leave open whether it was applied.
 told_right() {
     case $code:$(ctl delete counter 2>/dev/null) in
@@ -80,7 +79,7 @@ told_right() {
 each_allocation told_right incr counter
 
 # The command ends the watch with 7 at the first event. One that lost its cursor would wait for the next.
-(exec "$BIN/dkvctl" -e "$ENDPOINTS" watch w -- false 2>"$DIR/watch.err") &
+"$BIN/dkvctl" -e "$ENDPOINTS" watch w -- false 2>"$DIR/watch.err" &
 watcher=$!
 OTHERS+=("$watcher")
 put_is_seen() { quiet ctl put w first && process_is_gone "$watcher"; }
