@@ -55,17 +55,22 @@ static void mem_watch_heap(const void *p)
     }
 }
 
-static void *mem_checked(void *p)
+void mem_note_failure(void)
 {
-    if (p != NULL) {
-        mem_watch_heap(p);
-        return p;
-    }
     if (atomic_load_explicit(&abort_when_out, memory_order_relaxed)) {
         log_fatal(LOG_ABORT, "event=out_of_memory");
     }
     atomic_store_explicit(&has_failed, true, memory_order_relaxed);
-    return NULL;
+}
+
+static void *mem_checked(void *p)
+{
+    if (p == NULL) {
+        mem_note_failure();
+    } else {
+        mem_watch_heap(p);
+    }
+    return p;
 }
 
 void *mem_alloc(size_t len)

@@ -43,6 +43,10 @@ static inline void mem_prefetch(const void *p, size_t len)
  * up. */
 void mem_for_much_data(void);
 
+/* An allocation has failed that a library made by itself: it counts as one of these, and may end the process.
+ */
+void mem_note_failure(void);
+
 /* An allocation has failed in this process, at any time. */
 bool mem_has_failed(void);
 

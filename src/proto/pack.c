@@ -4,6 +4,7 @@
 #include "base/mem.h"
 
 #include <msgpack.h>
+#include <msgpack/unpack_define.h>
 
 /* What the first bytes of an object say about it; few enough bytes to be returned in registers. */
 struct pack_head {
@@ -170,6 +171,9 @@ bool pack_pass(struct slice *in)
     return true;
 }
 
+/* What is nested deeper than its stack msgpack-c calls a lack of memory, and that ends a server. */
+_Static_assert(PACK_DEPTH_MAX < MSGPACK_EMBED_STACK_SIZE, "no input may look like a lack of memory");
+
 struct pack_doc {
     msgpack_zone zone;
     msgpack_object root;
@@ -179,6 +183,7 @@ struct pack_doc *pack_doc_new(void)
 {
     struct pack_doc *doc = mem_zalloc(1, sizeof *doc);
     if (doc != NULL && !msgpack_zone_init(&doc->zone, MSGPACK_ZONE_CHUNK_SIZE)) {
+        mem_note_failure();
         mem_free(doc);
         doc = NULL;
     }
@@ -223,6 +228,7 @@ dkv_err pack_parse(struct pack_doc *doc, struct slice in, const struct pack_valu
         *out = pack_value_of(&doc->root);
         return DKV_OK;
     case MSGPACK_UNPACK_NOMEM_ERROR:
+        mem_note_failure();
         return DKV_NO_MEMORY;
     case MSGPACK_UNPACK_EXTRA_BYTES:
     case MSGPACK_UNPACK_CONTINUE:

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Whichever allocation of dkvctl fails, it does what it does otherwise or says that it failed: what it prints is the
 # beginning of what is right, it stores nothing else than it was given, and a write that was applied is not told as refused.
+# A node ends when msgpack-c lacks memory, as it does when it lacks some itself.
 # Plain: sanitizers bring their own allocator.
 source "$(dirname "$0")/../lib/cluster.sh"
 NODES=1
@@ -11,7 +12,7 @@ if grep -q '__[at]san_init' "$BIN/dkvctl"; then
     say "NOT SHOWN: needs a build without sanitizers" && exit 77
 fi
 cluster_start
-cc -Wall -Werror -shared -fPIC -o "$DIR/starve.so" "$(dirname "$0")/../tools/starve.c" || fail "starve.c does not compile"
+cc -D_GNU_SOURCE -Wall -Werror -shared -fPIC -o "$DIR/starve.so" "$(dirname "$0")/../tools/starve.c" || fail "starve.c does not compile"
 ulimit -c 0
 
 # Sets code, OUT and ERR. False: it has fewer allocations, and none failed.
@@ -89,3 +90,26 @@ watched_right() {
     [[ $code:$OUT =~ ^(7:first|8:|134:)$ ]] && [[ $ERR != *--since* || $ERR == *" $cursor "* ]]
 }
 success=7 each_allocation watched_right watch w --since "$cursor" -- sh -c 'cat; exit 7'
+
+say "a node does not go on without what msgpack-c could not read"
+seq 1000 | sed 's/$/\tv/' >"$DIR/many" # more than its first chunk holds
+expect 0 ctl import "$DIR/many"
+node_stop n1
+cat >"$DIR/dkvd" <<END
+#!/bin/sh
+LD_PRELOAD='$DIR/starve.so' STARVE_IN=libmsgpack STARVE_MARK='$DIR/starved' exec '$BIN/dkvd' "\$@"
+END
+chmod +x "$DIR/dkvd"
+serves() { quiet curl -sf --noproxy '*' -m 10 "http://$(http_of n1)/v1/$1"; } # PATH; dkvctl would wait for a node that ended
+starved_or_served() { [[ -e $DIR/starved ]] || { serves status && serves 'scan?limit=1000'; }; }
+for ((n = 1; ; n++)); do
+    rm -f "$DIR/starved" "$DIR/n1.log"
+    STARVE_AT=$n DKVD=$DIR/dkvd node_start n1
+    wait_until 20 "the node to answer" starved_or_served
+    [[ -e $DIR/starved ]] || break
+    node_wait n1 10
+    [[ $EXIT_CODE == 134 ]] || fail "allocation $n: exit code $EXIT_CODE"
+    expect_logged n1 event=out_of_memory
+done
+((n > 4)) || fail "only $n allocations"
+say "dkvd: $((n - 1)) allocations"

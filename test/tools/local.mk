@@ -43,5 +43,5 @@ dkvd_broken_LDADD = $(dkvd_LDADD)
 # everycall is compiled by test/integration/libdkv.sh, against the installed library.
 EXTRA_DIST += test/tools/everycall.c
 
-# starve is compiled by test/integration/no-memory.sh, which loads it into dkvctl.
+# starve is compiled by test/integration/no-memory.sh, which loads it into dkvctl and dkvd.
 EXTRA_DIST += test/tools/starve.c
