@@ -190,6 +190,7 @@ static int watch_lost_output(struct watching *w)
 {
     token_fini(&w->cursor);
     if (token_decode(buf_slice(&w->encoded), &w->cursor) == DKV_OK) {
+        session_hear(w->ctl); /* a signal may be the reason: then it ends here, and tells the same */
         watch_tell_cursor(w);
     }
     return 1; /* out_finish() says why */
@@ -247,7 +248,9 @@ static void watch_step(struct watching *w)
     }
     watch_ask(w);
     if (w->reply.err == DKV_OK) {
+        out_guard();
         watch_take(w);
+        out_unguard();
     } else if (w->reply.err == DKV_COMPACTED) {
         watch_compacted(w);
     } else if (w->reply.err == DKV_UNAVAILABLE || w->reply.err == DKV_LIMIT) {
