@@ -157,7 +157,7 @@ static int ctl_parse_rows(const struct arg *rows, size_t n, struct arg_input *in
     const struct arg_set set = {.rows = rows, .n = n, .env_prefix = CTL_ENV};
     dkv_err err = args_parse(&set, in, &why);
     if (err != DKV_OK) {
-        out_error("%s", why.len > 0 ? buf_text(&why) : err_text(err));
+        out_error("%s", out_reason(&why, err));
     } else {
         in->argv[1 + in->operands] = NULL; /* they moved down: else the last ones would be there twice */
     }

@@ -35,7 +35,7 @@ int ctl_run_line(struct ctl *ctl, struct slice line, bool *done)
     int code = 0;
     dkv_err err = line.len > WORDS_LINE_MAX ? DKV_TOO_LARGE : words_split(line, &words, &why);
     if (err != DKV_OK) {
-        out_error("%s", why.len > 0 ? buf_text(&why) : err_text(err));
+        out_error("%s", out_reason(&why, err));
         code = err_exit_code(err);
     } else if (ctl_is_exit(&words)) {
         *done = true;

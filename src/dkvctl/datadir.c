@@ -40,7 +40,7 @@ int datadir_open(const char *what, struct net *net, const char *dir, const char 
     } else {
         dkv_err err = net_disk_open(net, buf_text(&path), out, &why);
         if (err != DKV_OK) {
-            out_error("%s: %s", what, why.len > 0 ? buf_text(&why) : err_text(err));
+            out_error("%s: %s", what, out_reason(&why, err));
         }
         code = err_exit_code(err);
     }

@@ -223,6 +223,11 @@ int out_failed(const char *what, const struct reply *rep)
     return err_exit_code(rep->err);
 }
 
+const char *out_reason(struct buf *why, dkv_err err)
+{
+    return why->len > 0 ? buf_text(why) : err_text(err);
+}
+
 int out_no_memory(void)
 {
     out_error("%s", err_text(DKV_NO_MEMORY));

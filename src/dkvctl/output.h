@@ -62,6 +62,9 @@ void out_put_detail(struct slice s, struct buf *out);
 /* Say that what failed, with the reply's detail. Returns the exit code. */
 int out_failed(const char *what, const struct reply *rep);
 
+/* The sentence in why, which it lives in; if there was no memory for one, the phrase for err. */
+const char *out_reason(struct buf *why, dkv_err err);
+
 /* That memory ran out. Returns the exit code. */
 int out_no_memory(void);
 
