@@ -103,6 +103,10 @@ void client_close(struct client *c, void (*cb)(void *ctx), void *ctx);
  * set. */
 void client_keep_reply(const struct reply *from, struct reply *to, struct buf *keep);
 
+/* What to tell in place of an answer to op that said DKV_OK, and cannot be told because of err. Of a change
+ * it is DKV_UNKNOWN: any other error would say that it was not applied. The detail is a literal, or NULL. */
+struct reply client_lost_reply(enum op op, dkv_err err);
+
 /* Blocking: run one request on a loop of its own. The reply's slices live in keep, which the caller finishes.
  * Returns reply->err. */
 dkv_err client_call_wait(const struct client_config *config, const struct request *req, struct reply *rep,

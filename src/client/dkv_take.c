@@ -41,18 +41,6 @@ void call_refuse(struct dkv_call *c, struct refusal wrong)
     take_nothing(c, wrong.err, wrong.why);
 }
 
-/* The answer is there and cannot be told. */
-static void take_loss(struct dkv_call *c, dkv_err err)
-{
-    if (op_is_write(c->inner.request.op)) {
-        take_nothing(c, DKV_UNKNOWN,
-                     err == DKV_NO_MEMORY ? "the write was answered, but there is no memory for the answer"
-                                          : "the write was answered, but the answer makes no sense");
-    } else {
-        take_nothing(c, err, NULL);
-    }
-}
-
 /* ---- bytes -------------------------------------------------------------------------------------------- */
 
 /* Copy, with a 0 behind it. */
@@ -314,6 +302,7 @@ void call_take(struct dkv_call *c, const struct reply *from)
         err = take_session(c, from->token);
     }
     if (err != DKV_OK && from->err == DKV_OK) {
-        take_loss(c, err);
+        struct reply lost = client_lost_reply(c->inner.request.op, err);
+        take_nothing(c, lost.err, (const char *)lost.detail.data);
     }
 }

@@ -200,6 +200,16 @@ void client_keep_reply(const struct reply *from, struct reply *to, struct buf *k
     to->token = client_kept(keep, &at, from->token.len);
 }
 
+struct reply client_lost_reply(enum op op, dkv_err err)
+{
+    if (!op_is_change(op)) {
+        return (struct reply){.err = err};
+    }
+    const char *why = err == DKV_NO_MEMORY ? "the write was answered, but there is no memory for the answer"
+                                           : "the write was answered, but the answer makes no sense";
+    return (struct reply){.err = DKV_UNKNOWN, .detail = slice_str(why)};
+}
+
 static void client_on_waited(struct client_call *call)
 {
     struct client_waiting *w = CONTAINER(call, struct client_waiting, call);

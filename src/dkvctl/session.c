@@ -265,9 +265,8 @@ static void session_on_reply(struct client_call *call)
 {
     struct session *s = CONTAINER(call, struct session, call);
     client_keep_reply(&call->reply, &s->reply, &s->keep);
-    if (call->reply.err == DKV_OK && s->reply.err != DKV_OK && op_is_change(call->request.op)) {
-        s->reply.err = DKV_UNKNOWN; /* any other error would say that it was not applied */
-        s->reply.detail = slice_str("the write was answered, but there is no memory for the answer");
+    if (call->reply.err == DKV_OK && s->reply.err != DKV_OK) {
+        s->reply = client_lost_reply(call->request.op, s->reply.err);
     }
     s->done = true;
     uv_stop(&s->loop); /* a call can end at its deadline, before the loop waits */
