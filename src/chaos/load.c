@@ -56,7 +56,7 @@ struct load {
     uint64_t count;          /* of both */
     uint64_t busy;           /* have something in flight, or to come */
     uint64_t *indexes;       /* by shard */
-    uint64_t unread;
+    bool unread;
     bool overdue;
     struct token changes; /* acknowledged, of keys that are watched */
     uint64_t hear_until;  /* microseconds */
@@ -158,7 +158,8 @@ static void load_on_pause(uv_timer_t *timer)
     }
 }
 
-/* The next key, or the same again if there is time, and there was no answer or it has yet to expire. */
+/* The next key, or the same again if there is time, and there was no answer or it has yet to expire. One that
+ * had no answer in its time is the last: the verdict is known, and each further one might take as long. */
 static void load_read_on(struct load_client *c, uint64_t now)
 {
     dkv_err err = c->tracer.call.reply.err;
@@ -173,10 +174,10 @@ static void load_read_on(struct load_client *c, uint64_t now)
         return;
     }
     c->load->overdue = c->load->overdue || lives;
-    c->load->unread += !answered;
+    c->load->unread = c->load->unread || !answered;
     c->back++;
     c->back_until = now + UINT64_C(1000) * LOAD_BACK_MS;
-    if (trace_back(&c->tracer, c->back, now)) {
+    if (answered && trace_back(&c->tracer, c->back, now)) {
         load_client_send(c);
     } else {
         load_client_rest(c);
@@ -490,7 +491,7 @@ bool load_failed(const struct load *l)
     return l->trace.failed;
 }
 
-uint64_t load_unread(const struct load *l)
+bool load_is_unread(const struct load *l)
 {
     return l->unread;
 }

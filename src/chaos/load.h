@@ -76,8 +76,8 @@ const struct load_row *load_row(const struct load *l, size_t i);
 /* A line could not be written, or an answer made no sense. */
 bool load_failed(const struct load *l);
 
-/* How many keys could not be read back; each is asked for half a minute. */
-uint64_t load_unread(const struct load *l);
+/* A key could not be read back in half a minute. Those behind it were not asked for. */
+bool load_is_unread(const struct load *l);
 
 /* A key with a time to live was still there when it had been read back for half a minute. */
 bool load_is_overdue(const struct load *l);

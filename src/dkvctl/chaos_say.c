@@ -185,8 +185,8 @@ static void chaos_blame(const struct chaos *c, struct buf *out)
     if (c->behind[0] != '\0') {
         buf_printf(out, "not all replicas catch up while clients write: %s; ", c->behind);
     }
-    if (load_unread(c->load) > 0) {
-        buf_printf(out, "%" PRIu64 " keys cannot be read any more; ", load_unread(c->load));
+    if (load_is_unread(c->load)) {
+        buf_put_text(out, "a key cannot be read any more; ");
     }
     if (load_is_overdue(c->load) && is_whole) {
         buf_put_text(out, "a key does not expire; ");

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one that acknowledges
 # writes too early, one whose replica stays behind, one that does not sync, one that starts with a damaged journal and
-# one that keeps keys for ever and tells watchers nothing are each found out.
+# one that keeps keys for ever and tells watchers nothing are each found out. So is a cluster that is gone, and soon.
 # Long: it takes a minute.
 source "$(dirname "$0")/../lib/cluster.sh"
 chaos=$(cd "$(dirname "$0")/../../scripts/chaos" && pwd)
@@ -16,7 +16,7 @@ without() { # PROMISE CODE WORDS COMMAND...
     say "without $1: found out after $((SECONDS - begin)) s"
 }
 
-# These two wait for a minute, beside what follows.
+# These three wait for a minute, beside what follows.
 DKV_BROKEN=backlog "$BIN/dkvctl" chaos run --seconds 5 --seed 1 --faults kill --clients 1 --shards 1 --out "$DIR/backlog" \
     >"$DIR/backlog.log" 2>&1 &
 backlog=$!
@@ -25,6 +25,14 @@ DKV_BROKEN=expiry,cursors "$BIN/dkvctl" chaos run --seconds 5 --seed 1 --faults 
     --out "$DIR/idle" >"$DIR/idle.log" 2>&1 &
 idle=$!
 OTHERS+=("$idle")
+DKVD=$BIN/dkvd "$BIN/dkvctl" chaos run --seconds 600 --seed 1 --faults slow-link --clients 1 --shards 1 --out "$DIR/gone" \
+    >"$DIR/gone.log" 2>&1 &
+gone=$!
+OTHERS+=("$gone")
+wait_until 60 "the load to begin" test -s "$DIR/gone/1/history.jsonl"
+for name in n1 n2; do
+    expect 0 "$BIN/dkvctl" cluster kill "$name" --dir "$DIR/gone/1"
+done
 
 # This seed cuts off every node for longer than an election takes, twice as long at least: in a shorter time nobody writes
 # anything that a leader left alone could miss.
@@ -42,6 +50,12 @@ wait "$idle" || code=$?
 [[ $code == 9 && $(<"$DIR/idle.log") == *'BAD: a key does not expire; a watcher is not told of what was acknowledged'* ]] ||
     fail "without expiry and cursors it says ($code): $(<"$DIR/idle.log")"
 say "without expiry and cursors: found out"
+wait_until 90 "the verdict on a cluster that is gone" process_is_gone "$gone"
+code=0
+wait "$gone" || code=$?
+[[ $code == 9 && $(grep '^BAD: ' "$DIR/gone.log") == *'a key cannot be read any more'* ]] ||
+    fail "without a majority it says ($code): $(<"$DIR/gone.log")"
+say "without a majority: found out"
 [[ $(id -u) == 0 ]] || { say "NOT SHOWN: a power cut needs root" && exit 0; }
 
 # What is lost is what the kernel happens not to have written yet: writes, or so much that a node cannot go on.
