@@ -14,6 +14,9 @@
 
 #define CACHE_LINE_BYTES 64u
 
+/* A library's own allocation has failed. That counts as if mem_alloc() had, and may end the process. */
+void mem_note_failure(void);
+
 /* len bytes, undefined content; len 0 gives a valid pointer. NULL: no memory. */
 void *mem_alloc(size_t len) MUST_CHECK;
 
@@ -42,10 +45,6 @@ static inline void mem_prefetch(const void *p, size_t len)
  * what the heap grows by gets huge pages: fewer faults while it fills, and fewer misses when keys are looked
  * up. */
 void mem_for_much_data(void);
-
-/* An allocation has failed that a library made by itself: it counts as one of these, and may end the process.
- */
-void mem_note_failure(void);
 
 /* An allocation has failed in this process, at any time. */
 bool mem_has_failed(void);

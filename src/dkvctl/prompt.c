@@ -223,8 +223,9 @@ static bool prompt_take(struct prompt *p, struct slice line)
     struct words w;
     struct buf why = {0};
     bool more = true;
-    if (words_split(line, &w, &why) != DKV_OK) {
-        out_error("%s", buf_text(&why));
+    dkv_err err = words_split(line, &w, &why);
+    if (err != DKV_OK) {
+        out_error("%s", out_reason(&why, err));
     } else if (w.argc > 1) {
         more = !ctl_is_exit(&w);
         prompt_remember(p, line, &w);

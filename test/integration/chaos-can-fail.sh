@@ -30,9 +30,11 @@ DKVD=$BIN/dkvd "$BIN/dkvctl" chaos run --seconds 600 --seed 1 --faults slow-link
 gone=$!
 OTHERS+=("$gone")
 wait_until 60 "the load to begin" test -s "$DIR/gone/1/history.jsonl"
+kill -STOP "$gone" # else it would read its keys back as soon as the first one is dead
 for name in n1 n2; do
     expect 0 "$BIN/dkvctl" cluster kill "$name" --dir "$DIR/gone/1"
 done
+kill -CONT "$gone"
 
 # This seed cuts off every node for longer than an election takes, twice as long at least: in a shorter time nobody writes
 # anything that a leader left alone could miss.

@@ -12,7 +12,8 @@ if grep -q '__[at]san_init' "$BIN/dkvctl"; then
     say "NOT SHOWN: needs a build without sanitizers" && exit 77
 fi
 cluster_start
-cc -D_GNU_SOURCE -Wall -Werror -shared -fPIC -o "$DIR/starve.so" "$(dirname "$0")/../tools/starve.c" || fail "starve.c does not compile"
+cc -D_GNU_SOURCE -Wall -Werror -shared -fPIC -o "$DIR/starve.so" "$(dirname "$0")/../tools/starve.c" ||
+    fail "starve.c does not compile"
 ulimit -c 0
 
 # Sets code, OUT and ERR. False: it has fewer allocations, and none failed.
