@@ -5,12 +5,9 @@
 #include "base/reader.h"
 #include "base/text.h"
 #include "dkvctl/ctl.h"
-#include "net/process.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -114,45 +111,6 @@ bool out_flush(void)
         out_tell_lost();
     }
     return !is_cut && !ferror(stdout);
-}
-
-/* If fd takes nothing now, it becomes a pipe without a reader: a write that waits is restarted, and fails. */
-static void out_break_if_stuck(int fd)
-{
-    struct pollfd room = {.fd = fd, .events = POLLOUT};
-    int ends[2];
-    if (poll(&room, 1, 0) == 0 && pipe(ends) == 0) {
-        dup2(ends[1], fd);
-        close(ends[0]);
-        close(ends[1]);
-    }
-}
-
-static void out_on_alarm(int number)
-{
-    (void)number;
-    int was = errno;
-    sigset_t pending;
-    sigpending(&pending);
-    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
-        if (sigismember(&pending, process_end_signals[i]) == 1) {
-            out_break_if_stuck(STDOUT_FILENO);
-            out_break_if_stuck(STDERR_FILENO);
-        }
-    }
-    alarm(1);
-    errno = was;
-}
-
-void out_guard(void)
-{
-    sigaction(SIGALRM, &(struct sigaction){.sa_handler = out_on_alarm, .sa_flags = SA_RESTART}, NULL);
-    alarm(1);
-}
-
-void out_unguard(void)
-{
-    alarm(0);
 }
 
 int out_finish(int code)

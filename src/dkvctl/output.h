@@ -34,11 +34,6 @@ void out_json_list(const struct ctl *ctl, struct json *root, const char *name);
 /* Hand over to the kernel what was printed. False: not all of it was. */
 bool out_flush(void);
 
-/* For who prints while the signals that end a command are blocked. Until out_unguard(), a reader who takes
- * nothing holds up such a signal for a second at most: then it counts as gone. Uses SIGALRM. */
-void out_guard(void);
-void out_unguard(void);
-
 /* At the end: code; but 1 for success or "not found" when not all could be printed (a reader that went away
  * is no news). */
 int out_finish(int code);

@@ -184,6 +184,7 @@ void session_end_by(struct ctl *ctl, int number)
 static void session_on_signal(void *ctx, int number)
 {
     struct session *s = ctx;
+    raise(number); /* it waits again while the last words are said: see dkvctl/watchdog.h */
     if (!s->on_interrupt(s->interrupt_ctx)) {
         session_end_by(s->ctl, number);
     }

@@ -105,22 +105,27 @@ expect 0 ctl put w:large gone --ttl 1s
 expect 7 ctl watch w:large --since "$cursor" -- sh -c 'echo "$DKV_EVENT $DKV_VERSION"; [ "$DKV_EVENT" != EXPIRE ] || exit 7'
 [[ $(tail -n 1 <<<"$OUT") == "EXPIRE "* && $(wc -l <<<"$OUT") == 3 ]] || fail "a key with a time to live was watched as: $OUT"
 
-# A reader who takes the beginning of a long event, and no more, does not keep a watch from ending; also if its words go there.
-expect_out OK ctl put w:large "@$DIR/large"
-mkfifo "$DIR/pipe"
-for words in pipe watch.err; do
+# A reader who takes the beginning of a long event, and no more, does not keep a watch from ending.
+ends_though_stuck() { # STDERR [-- COMMAND...]
     exec 7<>"$DIR/pipe"
-    "$BIN/dkvctl" -e "$ENDPOINTS" watch w:large --since "$cursor" >"$DIR/pipe" 2>"$DIR/$words" &
+    "$BIN/dkvctl" -e "$ENDPOINTS" watch w:large --since "$cursor" "${@:2}" >"$DIR/pipe" 2>"$DIR/$1" 7<&- &
     watcher=$!
     OTHERS+=("$watcher")
-    read -r -N 1000 -t 20 -u 7 _ || fail "the watch did not begin to print"
+    read -r -N 1000 -t 20 -u 7 _ || fail "$*: the watch did not begin to print"
+    wait_until 10 "the pipe to be full" is_full "$DIR/pipe"
     kill -TERM "$watcher"
-    wait_until 10 "a watch whose reader is stuck to end" process_is_gone "$watcher"
+    wait_until 10 "a watch whose reader is stuck to end ($*)" process_is_gone "$watcher"
     code=0
     wait "$watcher" || code=$?
-    ((code == 143)) || fail "a watch whose reader is stuck left with $code"
+    ((code == 143)) || fail "$*: a watch whose reader is stuck left with $code"
     exec 7<&-
-done
+}
+is_full() { ! quiet dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock; } # PIPE
+expect_out OK ctl put w:large "@$DIR/large"
+mkfifo "$DIR/pipe"
+ends_though_stuck pipe -- cat
+ends_though_stuck pipe
+ends_though_stuck watch.err
 [[ $(<"$DIR/watch.err") =~ ^dkvctl:\ watch:\ --since\ ([^ ]+)\ goes\ on\ from\ here$ ]] || fail "$(<"$DIR/watch.err")"
 expect 7 timeout 20 "$BIN/dkvctl" -e "$ENDPOINTS" watch w:large --since "${BASH_REMATCH[1]}" -- \
     sh -c '[ "$(wc -c)" != 900000 ] || exit 7'
