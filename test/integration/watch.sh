@@ -112,7 +112,7 @@ ends_though_stuck() { # STDERR [-- COMMAND...]
     watcher=$!
     OTHERS+=("$watcher")
     read -r -N 1000 -t 20 -u 7 _ || fail "$*: the watch did not begin to print"
-    wait_until 10 "the pipe to be full" is_full "$DIR/pipe"
+    wait_until 10 "the pipe to be full" fills_up "$DIR/pipe"
     kill -TERM "$watcher"
     wait_until 10 "a watch whose reader is stuck to end ($*)" process_is_gone "$watcher"
     code=0
@@ -120,7 +120,7 @@ ends_though_stuck() { # STDERR [-- COMMAND...]
     ((code == 143)) || fail "$*: a watch whose reader is stuck left with $code"
     exec 7<&-
 }
-is_full() { ! quiet dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock; } # PIPE
+fills_up() { [[ $(LC_ALL=C dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock 2>&1) == *'temporarily unavailable'* ]]; }
 expect_out OK ctl put w:large "@$DIR/large"
 mkfifo "$DIR/pipe"
 ends_though_stuck pipe -- cat
