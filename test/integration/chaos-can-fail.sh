@@ -2,7 +2,7 @@
 # Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one that acknowledges
 # writes too early, one whose replica stays behind, one that does not sync, one that starts with a damaged journal and
 # one that keeps keys for ever and tells watchers nothing are each found out. So is a cluster that is gone, and soon.
-# Long: it takes a minute.
+# Long: it takes two minutes.
 source "$(dirname "$0")/../lib/cluster.sh"
 chaos=$(cd "$(dirname "$0")/../../scripts/chaos" && pwd)
 cluster_init "$@"
