@@ -99,13 +99,13 @@ void client_call(struct client *c, struct client_call *call);
  * NULL. No call may be started any more. */
 void client_close(struct client *c, void (*cb)(void *ctx), void *ctx);
 
-/* Copy a reply so that it outlives the callback: its slices live in keep. Without memory to->err alone is
- * set. */
-void client_keep_reply(const struct reply *from, struct reply *to, struct buf *keep);
+/* Copy the reply of a call so that it outlives the callback: its slices live in keep. Without memory only the
+ * error is kept, and DKV_OK becomes what client_lose_answer() says. */
+void client_keep_reply(const struct client_call *call, struct reply *to, struct buf *keep);
 
-/* What to tell in place of an answer to op that said DKV_OK, and cannot be told because of err. Of a change
- * it is DKV_UNKNOWN: any other error would say that it was not applied. The detail is a literal, or NULL. */
-struct reply client_lost_reply(enum op op, dkv_err err);
+/* What to tell in place of an answer that said DKV_OK, and cannot be told because of err. Of a change it is
+ * DKV_UNKNOWN, as any other error would say that it was not applied; only then *why is set, to a literal. */
+dkv_err client_lose_answer(const struct client_call *call, dkv_err err, const char **why);
 
 /* Blocking: run one request on a loop of its own. The reply's slices live in keep, which the caller finishes.
  * Returns reply->err. */

@@ -302,7 +302,8 @@ void call_take(struct dkv_call *c, const struct reply *from)
         err = take_session(c, from->token);
     }
     if (err != DKV_OK && from->err == DKV_OK) {
-        struct reply lost = client_lost_reply(c->inner.request.op, err);
-        take_nothing(c, lost.err, (const char *)lost.detail.data);
+        const char *why = NULL;
+        err = client_lose_answer(&c->inner, err, &why);
+        take_nothing(c, err, why);
     }
 }

@@ -179,8 +179,9 @@ static struct slice client_kept(const struct buf *keep, size_t *at, size_t len)
     return s;
 }
 
-void client_keep_reply(const struct reply *from, struct reply *to, struct buf *keep)
+void client_keep_reply(const struct client_call *call, struct reply *to, struct buf *keep)
 {
+    const struct reply *from = &call->reply;
     buf_reset(keep);
     *to = *from;
     buf_put(keep, from->detail);
@@ -189,7 +190,9 @@ void client_keep_reply(const struct reply *from, struct reply *to, struct buf *k
     buf_put(keep, from->leader);
     buf_put(keep, from->token);
     if (!buf_ok(keep)) {
-        *to = (struct reply){.err = from->err == DKV_OK ? DKV_NO_MEMORY : from->err};
+        const char *why = "";
+        dkv_err err = from->err == DKV_OK ? client_lose_answer(call, DKV_NO_MEMORY, &why) : from->err;
+        *to = (struct reply){.err = err, .detail = slice_str(why)};
         return;
     }
     size_t at = 0;
@@ -200,20 +203,20 @@ void client_keep_reply(const struct reply *from, struct reply *to, struct buf *k
     to->token = client_kept(keep, &at, from->token.len);
 }
 
-struct reply client_lost_reply(enum op op, dkv_err err)
+dkv_err client_lose_answer(const struct client_call *call, dkv_err err, const char **why)
 {
-    if (!op_is_change(op)) {
-        return (struct reply){.err = err};
+    if (!op_is_change(call->request.op)) {
+        return err;
     }
-    const char *why = err == DKV_NO_MEMORY ? "the write was answered, but there is no memory for the answer"
-                                           : "the write was answered, but the answer makes no sense";
-    return (struct reply){.err = DKV_UNKNOWN, .detail = slice_str(why)};
+    *why = err == DKV_NO_MEMORY ? "the write was answered, but there is no memory for the answer"
+                                : "the write was answered, but the answer makes no sense";
+    return DKV_UNKNOWN;
 }
 
 static void client_on_waited(struct client_call *call)
 {
     struct client_waiting *w = CONTAINER(call, struct client_waiting, call);
-    client_keep_reply(&call->reply, w->rep, w->keep);
+    client_keep_reply(call, w->rep, w->keep);
     client_close(w->client, NULL, NULL);
 }
 

@@ -140,7 +140,9 @@ static void bench_count_unsent(struct bench *b)
 static void bench_keep_failure(struct bench *b, const struct reply *rep)
 {
     if (b->failure.err == DKV_OK) {
-        client_keep_reply(rep, &b->failure, &b->failure_keep);
+        buf_reset(&b->failure_keep);
+        buf_put(&b->failure_keep, rep->detail);
+        b->failure = (struct reply){.err = rep->err, .detail = buf_slice(&b->failure_keep)};
     }
 }
 

@@ -137,7 +137,7 @@ static void watch_take_event(void *ctx, const struct watched *e)
 static void watch_on_reply(struct client_call *call)
 {
     struct watching *w = CONTAINER(call, struct watching, call);
-    client_keep_reply(&call->reply, &w->reply, &w->keep);
+    client_keep_reply(call, &w->reply, &w->keep);
     w->done = true;
     uv_stop(session_loop(w->ctl));
 }

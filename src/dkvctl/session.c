@@ -265,10 +265,7 @@ void session_trace(const struct ctl *ctl, const struct client_call *call, uint64
 static void session_on_reply(struct client_call *call)
 {
     struct session *s = CONTAINER(call, struct session, call);
-    client_keep_reply(&call->reply, &s->reply, &s->keep);
-    if (call->reply.err == DKV_OK && s->reply.err != DKV_OK) {
-        s->reply = client_lost_reply(call->request.op, s->reply.err);
-    }
+    client_keep_reply(call, &s->reply, &s->keep);
     s->done = true;
     uv_stop(&s->loop); /* a call can end at its deadline, before the loop waits */
 }

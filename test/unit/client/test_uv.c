@@ -283,6 +283,31 @@ START_TEST(without_memory_a_client_is_not_made)
 }
 END_TEST
 
+static const struct {
+    enum op op;
+    dkv_err answered;
+    dkv_err told;
+} unkept[] = {
+    {OP_GET, DKV_OK, DKV_NO_MEMORY},
+    {OP_PUT, DKV_OK, DKV_UNKNOWN},
+    {OP_PUT, DKV_CONDITION, DKV_CONDITION},
+};
+
+START_TEST(an_answer_that_cannot_be_kept_does_not_deny_a_write)
+{
+    struct client_call call = {.request.op = unkept[_i].op};
+    struct reply rep;
+    struct buf keep = {0};
+    call.reply = (struct reply){.err = unkept[_i].answered, .node = slice_str("n1")};
+    mem_fail_after(0);
+    client_keep_reply(&call, &rep, &keep);
+    mem_fail_after(-1);
+    ck_assert_int_eq(rep.err, unkept[_i].told);
+    ck_assert_uint_eq(rep.node.len, 0);
+    buf_fini(&keep);
+}
+END_TEST
+
 Suite *uv_suite(void)
 {
     Suite *s = suite_create("uv");
@@ -293,6 +318,8 @@ Suite *uv_suite(void)
     tcase_add_test(t, a_slow_name_server_only_delays_a_call);
     tcase_add_loop_test(t, a_call_is_begun_wherever_the_loop_is_in_its_turn, 0, 2);
     tcase_add_test(t, without_memory_a_client_is_not_made);
+    tcase_add_loop_test(t, an_answer_that_cannot_be_kept_does_not_deny_a_write, 0,
+                        sizeof unkept / sizeof unkept[0]);
     suite_add_tcase(s, t);
     return s;
 }
