@@ -221,10 +221,10 @@ static int lock_take(struct holder *h)
 static void lock_lose(struct holder *h, const char *why)
 {
     if (!h->is_lost && !h->child.gone) {
-        out_error("lock: %s: the command is told to end", why);
         h->is_lost = true;
         h->token = 0;
         child_signal(&h->child, KEEPER_END);
+        out_error("lock: %s: the command is told to end", why); /* last: this may wait for a reader */
     }
 }
 

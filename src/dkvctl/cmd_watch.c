@@ -8,7 +8,6 @@
 #include "dkvctl/data.h"
 #include "dkvctl/output.h"
 #include "dkvctl/session.h"
-#include "dkvctl/watchdog.h"
 #include "proto/token.h"
 #include "proto/value.h"
 #include "proto/watched.h"
@@ -277,14 +276,11 @@ static int watch_follow(struct watching *w)
         pack_doc_free(w->doc);
         return out_no_memory();
     }
-    struct watchdog watchdog;
-    watchdog_start(&watchdog);
     session_guard(w->ctl, watch_on_interrupt, w);
     for (w->code = CTL_GO; w->code == CTL_GO;) {
         watch_step(w);
     }
     session_unguard(w->ctl);
-    watchdog_stop(&watchdog);
     if (w->argv != NULL && w->started && w->reply.err == DKV_OK) {
         watch_tell_cursor(w);
     }

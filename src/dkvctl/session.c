@@ -11,6 +11,7 @@
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
 #include "dkvctl/seen.h"
+#include "dkvctl/watchdog.h"
 #include "net/process.h"
 #include "proto/member_view.h"
 #include "proto/shard_view.h"
@@ -26,9 +27,10 @@
 
 struct session {
     uv_loop_t loop;
-    sigset_t ends;     /* the signals that end a command, */
-    int signal_fd;     /* where they are read while they are blocked, */
-    uv_poll_t signals; /* and its handle */
+    sigset_t ends;            /* the signals that end a command, */
+    int signal_fd;            /* where they are read while they are blocked, */
+    uv_poll_t signals;        /* and its handle */
+    struct watchdog watchdog; /* runs while they are blocked */
     uv_timer_t silence;
     struct client *client;
     struct ctl *ctl; /* of the command that is guarded */
@@ -54,6 +56,7 @@ static void session_read_signals(struct session *s)
 {
     struct signalfd_siginfo info;
     while (s->on_signal != NULL && read(s->signal_fd, &info, sizeof info) == sizeof info) {
+        watchdog_tell();
         s->on_signal(s->signal_ctx, (int)info.ssi_signo);
     }
 }
@@ -184,7 +187,6 @@ void session_end_by(struct ctl *ctl, int number)
 static void session_on_signal(void *ctx, int number)
 {
     struct session *s = ctx;
-    raise(number); /* it waits again while the last words are said: see dkvctl/watchdog.h */
     if (!s->on_interrupt(s->interrupt_ctx)) {
         session_end_by(s->ctl, number);
     }
@@ -200,6 +202,7 @@ void session_catch(struct ctl *ctl, session_signal_cb on_signal, void *ctx)
         s->ctl = ctl;
         s->on_signal = on_signal;
         s->signal_ctx = ctx;
+        watchdog_start(&s->watchdog);
         pthread_sigmask(SIG_BLOCK, &s->ends, NULL);
     }
 }
@@ -225,6 +228,7 @@ void session_unguard(struct ctl *ctl)
         session_read_signals(ctl->session);
         ctl->session->on_signal = NULL;
         pthread_sigmask(SIG_UNBLOCK, &ctl->session->ends, NULL);
+        watchdog_stop(&ctl->session->watchdog);
     }
 }
 

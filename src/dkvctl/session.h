@@ -50,7 +50,8 @@ struct client *session_client(struct ctl *ctl);
 void session_trace(const struct ctl *ctl, const struct client_call *call, uint64_t begun_us);
 
 /* From now until session_unguard() a signal that ends a command (net/process.h) does nothing but call
- * on_signal, from the loop, from session_hear(), or at last from session_unguard(). */
+ * on_signal, from the loop, from session_hear(), or at last from session_unguard(). Output that nobody reads
+ * does not keep it from that for long (dkvctl/watchdog.h). */
 typedef void (*session_signal_cb)(void *ctx, int number);
 void session_catch(struct ctl *ctl, session_signal_cb on_signal, void *ctx);
 void session_hear(struct ctl *ctl);

@@ -34,13 +34,18 @@ static void watchdog_on_overdue(int number)
     errno = was;
 }
 
+static void watchdog_on_told(int number)
+{
+    watchdog_set_handler(number, watchdog_on_overdue);
+}
+
 static void watchdog_on_tick(int number)
 {
     sigset_t pending;
     sigpending(&pending);
     for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
         if (sigismember(&pending, process_end_signals[i]) == 1) {
-            watchdog_set_handler(number, watchdog_on_overdue);
+            watchdog_on_told(number);
         }
     }
 }
@@ -54,6 +59,11 @@ void watchdog_start(struct watchdog *w)
     if (w->runs) {
         timer_settime(w->timer, 0, &each_second, NULL);
     }
+}
+
+void watchdog_tell(void)
+{
+    watchdog_set_handler(SIGRTMIN, watchdog_on_told);
 }
 
 void watchdog_stop(struct watchdog *w)

@@ -1,7 +1,7 @@
 /* watchdog.h - a reader that is stuck does not keep a command from ending.
  *
- * For who prints while the signals that end a command are blocked (dkvctl/session.h). When one of them has
- * waited for one to two seconds, and standard output or error takes nothing, its reader counts as gone: the
+ * For who prints while the signals that end a command are blocked (dkvctl/session.h). From one to two seconds
+ * after one of them has come, the reader of a standard output or error that takes nothing counts as gone: the
  * write that waits fails with EPIPE. Uses SIGRTMIN. */
 #ifndef DKV_DKVCTL_WATCHDOG_H
 #define DKV_DKVCTL_WATCHDOG_H
@@ -16,6 +16,11 @@ struct watchdog {
 
 /* Where the kernel has no timer to give, nothing is watched. */
 void watchdog_start(struct watchdog *w);
+
+/* A signal was read. One that is still pending it sees by itself. */
+void watchdog_tell(void);
+
+/* Also if it does not run. */
 void watchdog_stop(struct watchdog *w);
 
 #endif

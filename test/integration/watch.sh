@@ -120,7 +120,6 @@ ends_though_stuck() { # STDERR [-- COMMAND...]
     ((code == 143)) || fail "$*: a watch whose reader is stuck left with $code"
     exec 7<&-
 }
-fills_up() { [[ $(LC_ALL=C dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock 2>&1) == *'temporarily unavailable'* ]]; }
 expect_out OK ctl put w:large "@$DIR/large"
 mkfifo "$DIR/pipe"
 ends_though_stuck pipe -- cat

@@ -198,6 +198,10 @@ process_hears_ctrl_c() { # PID
     (((0x$(awk '$1 == "SigBlk:" { print $2 }' "/proc/$1/status") & 0x14002) == 0x4002))
 }
 
+fills_up() { # PIPE: it is given more, and is full
+    [[ $(LC_ALL=C dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock 2>&1) == *'temporarily unavailable'* ]]
+}
+
 node_stop() { # NAME
     node_signal TERM "$1"
     node_wait "$1" 20

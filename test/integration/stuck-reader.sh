@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# What dkvctl prints may go to somebody who does not read: a pager, a terminal after Ctrl-S. A signal ends it all the same, and
+# a command whose lock is lost is ended. watch.sh has this for a watch.
+source "$(dirname "$0")/../lib/cluster.sh"
+NODES=1
+REPLICAS=1
+SHARDS=1
+cluster_init "$@"
+cluster_start
+
+mkfifo "$DIR/full" "$DIR/lines"
+exec 7<>"$DIR/full" 8<>"$DIR/lines"
+wait_until 10 "the pipe to be full" fills_up "$DIR/full"
+
+unread() { # ARGS... of dkvctl, whose messages nobody reads
+    "$BIN/dkvctl" -e "$ENDPOINTS" -t 60s "$@" <"$DIR/lines" 2>"$DIR/full" 7<&- 8<&- &
+    OTHERS+=("$!")
+}
+
+ends_at_sigterm() { # WHAT CODE-PATTERN [PID]; else of the last that was started
+    local pid=${3:-$!} code=0
+    kill "$pid"
+    wait_until 10 "$1 to end" process_is_gone "$pid"
+    wait "$pid" || code=$?
+    [[ $code =~ ^($2)$ ]] || fail "$1 left with $code"
+    say "$1 has ended"
+}
+
+printf 'imported\tx\n' >&8
+unread import --format tsv -
+wait_until 20 "a line to be stored" quiet ctl exists imported
+ends_at_sigterm "an import" '143|6'
+
+before=$(commits)
+unread bench --clients 4 --keys 50 --seconds 600 >"$DIR/full"
+wait_until 20 "the first puts" commits_passed "$((before + 100))"
+ends_at_sigterm "a bench" 6
+
+one_waits() { [[ $(ctl lock held --wait 1ms -- true 2>&1) == *'waiting before this: 1' ]]; }
+unread lock held --ttl 3s -- sh -c "echo \$\$ >'$DIR/job'; exec sleep 60"
+holder=$!
+wait_until 20 "a holder" test -s "$DIR/job"
+unread lock held --wait 60s -- true
+wait_until 20 "a waiter" one_waits
+node_signal STOP n1
+ends_at_sigterm "a waiter" 143
+wait_until 10 "the end of a command whose lock is lost" process_is_gone "$(<"$DIR/job")"
+ends_at_sigterm "its holder" '143|4' "$holder"
+node_signal CONT n1
+
+# It has to say that the second write may have happened.
+echo 'put first x' >&8
+unread >/dev/null
+wait_until 20 "a write" quiet ctl exists first
+node_signal STOP n1
+echo 'put second x' >&8
+wait_until 20 "a question" process_hears_ctrl_c "$!"
+ends_at_sigterm "a put" '143|6'
