@@ -204,7 +204,7 @@ static dkv_err lock_wait(struct holder *h, struct reply *rep)
     }
 }
 
-/* CTL_GO: it is ours. */
+/* CTL_GO: it is ours. The session goes with the lock: the program sees what the holders before it did. */
 static int lock_take(struct holder *h)
 {
     struct reply rep;
@@ -212,6 +212,10 @@ static int lock_take(struct holder *h)
         return lock_refused(&rep);
     }
     lock_note_held(h);
+    int code = seen_share(h->ctl); /* before the look at the clock: it waits for a disk */
+    if (code != 0) {
+        return code;
+    }
     bool is_old = rep.repeated || session_now_us() >= h->keep_at_us; /* of its lease little may be left */
     return is_old ? lock_confirm(h) : CTL_GO;
 }
@@ -287,18 +291,6 @@ static int lock_run(struct holder *h)
     return code == 0 ? h->child.code : code;
 }
 
-/* The session goes with the lock: the program sees what the holders before it did, the next what it does. */
-static int lock_run_in_session(struct holder *h)
-{
-    int code = seen_share(h->ctl);
-    if (code != 0) {
-        return code;
-    }
-    code = lock_run(h);
-    int shared = seen_share(h->ctl);
-    return code != 0 ? code : shared;
-}
-
 static int lock_hold(struct holder *h)
 {
     uv_loop_t *loop = session_loop(h->ctl);
@@ -307,7 +299,9 @@ static int lock_hold(struct holder *h)
     session_catch(h->ctl, lock_on_signal, h);
     int code = lock_take(h);
     if (code == CTL_GO) {
-        code = lock_run_in_session(h);
+        code = lock_run(h);
+        int shared = seen_share(h->ctl); /* the next holder sees what the program did */
+        code = code != 0 ? code : shared;
     }
     lock_give_back(h);
     session_unguard(h->ctl);

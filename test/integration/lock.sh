@@ -194,6 +194,15 @@ wait_until 20 "a slow way to n1" test -s "$DIR/slow"
 expect 4 "$BIN/dkvctl" -e "$(<"$DIR/slow")" -t 30s lock late --ttl 1s -- touch "$DIR/ran"
 [[ ! -e $DIR/ran ]] || fail "a command ran after its lease was over"
 
+# Nor does it begin when a slow disk under the session's file has used up the lease.
+if command -v strace >/dev/null; then
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 4 strace -o /dev/null -e inject=fsync:delay_exit=3s:when=1 \
+        "$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/seen" lock slow --ttl 1s -- touch "$DIR/ran"
+    [[ ! -e $DIR/ran ]] || fail "a command ran after its lease was over, as a disk was slow"
+else
+    say "NOT SHOWN: needs strace"
+fi
+
 # Within another lock the command hears of the inner one.
 expect_out inner ctl lock outer -- "$BIN/dkvctl" -e "$ENDPOINTS" lock inner -- sh -c 'echo "$DKV_LOCK"'
 
