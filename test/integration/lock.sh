@@ -203,6 +203,19 @@ else
     say "NOT SHOWN: needs strace"
 fi
 
+# A holder that stood still while its command went on and ended does not say that all was well.
+"$BIN/dkvctl" -e "$ENDPOINTS" lock still --ttl 2s -- sh -c "echo \$PPID >'$DIR/keeper'; read -r _ <'$DIR/go'" 2>"$DIR/said" &
+holder=$!
+OTHERS+=("$holder")
+wait_until 20 "a holder" test -s "$DIR/keeper"
+kill -STOP "$holder"
+expect 0 ctl lock still --wait 30s -- sh -c "echo 1<>'$DIR/go'"
+wait_until 10 "the command to end" process_is_gone "$(<"$DIR/keeper")"
+kill -CONT "$holder"
+code=0
+wait "$holder" || code=$?
+[[ $code == 4 && $(<"$DIR/said") == *'could not be kept'* ]] || fail "a holder that stood still left with $code: $(<"$DIR/said")"
+
 # Within another lock the command hears of the inner one.
 expect_out inner ctl lock outer -- "$BIN/dkvctl" -e "$ENDPOINTS" lock inner -- sh -c 'echo "$DKV_LOCK"'
 
