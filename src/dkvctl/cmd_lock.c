@@ -68,7 +68,10 @@ static void lock_on_signal(void *ctx, int number)
     struct holder *h = ctx;
     if (child_runs(&h->child)) {
         child_signal(&h->child, number);
-    } else if (h->token == 0 && !session_has_sent(h->ctl)) {
+        return;
+    }
+    session_hurry(h->ctl);
+    if (h->token == 0 && !session_has_sent(h->ctl)) {
         session_end_by(h->ctl, number);
     } else if (h->ended_by == 0) {
         h->ended_by = number;
@@ -224,11 +227,13 @@ static int lock_take(struct holder *h)
 
 static void lock_lose(struct holder *h, const char *why)
 {
-    if (!h->is_lost && !h->child.gone) {
+    if (!h->is_lost) {
         h->is_lost = true;
         h->token = 0;
         child_signal(&h->child, KEEPER_END);
-        out_error("lock: %s: the command is told to end", why); /* last: this may wait for a reader */
+        /* Last: this may wait for a reader. */
+        out_error("lock: %s: the command %s", why,
+                  h->child.gone ? "may have run without it" : "is told to end");
     }
 }
 
@@ -236,6 +241,9 @@ static void lock_on_kept(struct client_call *call)
 {
     struct holder *h = CONTAINER(call, struct holder, call);
     h->asking = false;
+    if (h->child.gone) {
+        return; /* its end has been judged */
+    }
     if (call->reply.err == DKV_OK) {
         lock_note_held(h);
     } else if (call->reply.err == DKV_CONDITION) {
@@ -260,18 +268,29 @@ static void lock_keep(struct holder *h)
     client_call(session_client(h->ctl), &h->call);
 }
 
+static void lock_check_lease(struct holder *h)
+{
+    if (session_now_us() >= h->held_until_us) {
+        lock_lose(h, "the lock could not be kept in time");
+    }
+}
+
 static void lock_on_tick(uv_timer_t *timer)
 {
     struct holder *h = timer->data;
-    uint64_t now_us = session_now_us();
-    if (h->child.gone || h->is_lost) {
+    if (h->child.gone) {
         return;
     }
-    if (now_us >= h->held_until_us) {
-        lock_lose(h, "the lock could not be kept in time");
-    } else if (!h->asking && now_us >= h->keep_at_us) {
+    lock_check_lease(h);
+    if (!h->is_lost && !h->asking && session_now_us() >= h->keep_at_us) {
         lock_keep(h);
     }
+}
+
+/* If this process stood still, no tick has seen the lease end, and nobody knows which end came first. */
+static void lock_on_program_gone(struct child *child)
+{
+    lock_check_lease(CONTAINER(child, struct holder, child));
 }
 
 /* Returns the program's exit code. */
@@ -282,6 +301,7 @@ static int lock_run(struct holder *h)
     snprintf(token, sizeof token, "%" PRIu64, h->token);
     child_set(&h->child, "DKV_LOCK", h->name);
     child_set(&h->child, "DKV_FENCE", slice_str(token));
+    h->child.cb = lock_on_program_gone;
     lock_heed_signals(h);
     lock_set_timer(h, lock_on_tick, TICK_MS, TICK_MS);
     int code = child_start(&h->child, loop);

@@ -56,7 +56,6 @@ static void session_read_signals(struct session *s)
 {
     struct signalfd_siginfo info;
     while (s->on_signal != NULL && read(s->signal_fd, &info, sizeof info) == sizeof info) {
-        watchdog_tell();
         s->on_signal(s->signal_ctx, (int)info.ssi_signo);
     }
 }
@@ -176,6 +175,11 @@ static void session_leave(struct ctl *ctl)
     seen_save(ctl);
 }
 
+void session_hurry(struct ctl *ctl)
+{
+    watchdog_tell(&ctl->session->watchdog);
+}
+
 void session_end_by(struct ctl *ctl, int number)
 {
     session_leave(ctl);
@@ -187,6 +191,7 @@ void session_end_by(struct ctl *ctl, int number)
 static void session_on_signal(void *ctx, int number)
 {
     struct session *s = ctx;
+    session_hurry(s->ctl);
     if (!s->on_interrupt(s->interrupt_ctx)) {
         session_end_by(s->ctl, number);
     }

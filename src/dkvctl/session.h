@@ -61,6 +61,9 @@ void session_unguard(struct ctl *ctl);
  * returns whether a write is on its way. Then the exit code is 6. */
 void session_guard(struct ctl *ctl, bool (*on_interrupt)(void *ctx), void *ctx);
 
+/* A signal that was caught is going to end the process: output that nobody reads does not hold that up. */
+void session_hurry(struct ctl *ctl);
+
 /* Save output and session, and end the process by that signal, which was caught. Who started it is to see
  * that: a shell leaves its loop only then. */
 _Noreturn void session_end_by(struct ctl *ctl, int number);

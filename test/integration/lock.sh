@@ -194,27 +194,19 @@ wait_until 20 "a slow way to n1" test -s "$DIR/slow"
 expect 4 "$BIN/dkvctl" -e "$(<"$DIR/slow")" -t 30s lock late --ttl 1s -- touch "$DIR/ran"
 [[ ! -e $DIR/ran ]] || fail "a command ran after its lease was over"
 
-# Nor does it begin when a slow disk under the session's file has used up the lease.
+# Nor does it begin when a slow disk under the session's file has used up the lease. And a holder that stands still in its
+# first renewal, while the lease and then its command end, does not say that all was well.
 if command -v strace >/dev/null; then
-    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 4 strace -o /dev/null -e inject=fsync:delay_exit=3s:when=1 \
-        "$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/seen" lock slow --ttl 1s -- touch "$DIR/ran"
+    stands_still() { # CALL WHICH ARGS...
+        ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect 4 strace -o /dev/null -e "inject=$1:delay_enter=3s:when=$2" \
+            "$BIN/dkvctl" -e "$(client_of "$(leader_of slow)")" lock slow --ttl 1s "${@:3}"
+    }
+    stands_still fsync 1 --session "$DIR/seen" -- touch "$DIR/ran"
     [[ ! -e $DIR/ran ]] || fail "a command ran after its lease was over, as a disk was slow"
+    stands_still sendto 3 -- sleep 2
 else
     say "NOT SHOWN: needs strace"
 fi
-
-# A holder that stood still while its command went on and ended does not say that all was well.
-"$BIN/dkvctl" -e "$ENDPOINTS" lock still --ttl 2s -- sh -c "echo \$PPID >'$DIR/keeper'; read -r _ <'$DIR/go'" 2>"$DIR/said" &
-holder=$!
-OTHERS+=("$holder")
-wait_until 20 "a holder" test -s "$DIR/keeper"
-kill -STOP "$holder"
-expect 0 ctl lock still --wait 30s -- sh -c "echo 1<>'$DIR/go'"
-wait_until 10 "the command to end" process_is_gone "$(<"$DIR/keeper")"
-kill -CONT "$holder"
-code=0
-wait "$holder" || code=$?
-[[ $code == 4 && $(<"$DIR/said") == *'could not be kept'* ]] || fail "a holder that stood still left with $code: $(<"$DIR/said")"
 
 # Within another lock the command hears of the inner one.
 expect_out inner ctl lock outer -- "$BIN/dkvctl" -e "$ENDPOINTS" lock inner -- sh -c 'echo "$DKV_LOCK"'

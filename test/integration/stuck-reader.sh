@@ -37,7 +37,7 @@ wait_until 20 "the first puts" commits_passed "$((before + 100))"
 ends_at_sigterm "a bench" 6
 
 one_waits() { [[ $(ctl lock held --wait 1ms -- true 2>&1) == *'waiting before this: 1' ]]; }
-unread lock held --ttl 3s -- sh -c "echo \$\$ >'$DIR/job'; exec sleep 60"
+unread lock held --ttl 5s -- sh -c "echo \$\$ >'$DIR/job'; exec sleep 60"
 holder=$!
 wait_until 20 "a holder" test -s "$DIR/job"
 unread lock held --wait 60s -- true
@@ -48,11 +48,20 @@ wait_until 10 "the end of a command whose lock is lost" process_is_gone "$(<"$DI
 ends_at_sigterm "its holder" '143|4' "$holder"
 node_signal CONT n1
 
+# A signal that the command takes for itself costs no message. The three seconds are a measuring interval.
+reload="trap 'sleep 3; touch $DIR/reloaded' HUP; touch $DIR/began; while sleep 0.1; do :; done"
+unread lock other -- sh -c "$reload"
+wait_until 20 "a holder" test -e "$DIR/began"
+kill -HUP "$!"
+wait_until 20 "the command to go on" test -e "$DIR/reloaded"
+[[ /proc/$!/fd/2 -ef $DIR/full ]] || fail "a holder that goes on has given up its standard error"
+ends_at_sigterm "that holder" 143
+
 # It has to say that the second write may have happened.
 echo 'put first x' >&8
-unread >/dev/null
-wait_until 20 "a write" quiet ctl exists first
+unread >"$DIR/first"
+wait_until 20 "a write" test -s "$DIR/first"
 node_signal STOP n1
 echo 'put second x' >&8
 wait_until 20 "a question" process_hears_ctrl_c "$!"
-ends_at_sigterm "a put" '143|6'
+ends_at_sigterm "a put" 6
