@@ -12,13 +12,6 @@ for shard in "${!KEY_OF[@]}"; do
     [[ $shard == "$(shard_of "$lock")" ]] || other=${KEY_OF[$shard]}
 done
 
-ends_by_sigterm() { # PID
-    local code=0
-    kill "$1"
-    wait "$1" || code=$?
-    [[ $code == 143 ]] || fail "one that was told to end left with $code"
-}
-
 # Exit codes: the command's own, 126 and 127 as env(1), 4 busy, 2 usage.
 expect 7 ctl lock "$lock" -- sh -c 'echo "$DKV_LOCK"; exit 7'
 [[ $OUT == "$lock" ]] || fail "DKV_LOCK is '$OUT'"
@@ -83,7 +76,7 @@ done
 "$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/seen" lock turns --wait 60s -- true &
 OTHERS+=("$!")
 wait_until 20 "6 waiters" waiting_are 6
-ends_by_sigterm "$!"
+ends_at_sigterm "$!" "a waiter"
 waiting_are 5 || fail "one that was told to end has kept its place"
 [[ -s $DIR/seen ]] || fail "one that was told to end has not saved its session"
 kill -9 "${waiters[2]}"
@@ -203,7 +196,7 @@ if command -v strace >/dev/null; then
     }
     stands_still fsync 1 --session "$DIR/seen" -- touch "$DIR/ran"
     [[ ! -e $DIR/ran ]] || fail "a command ran after its lease was over, as a disk was slow"
-    stands_still sendto 3 -- sleep 2
+    stands_still sendto 3 -- sleep 2 # no wait: a command that outlasts the lease, but not the standstill
 else
     say "NOT SHOWN: needs strace"
 fi
@@ -249,10 +242,10 @@ process_is_gone "$(<"$DIR/job.pid")" || fail "a job of the command went on witho
 say "a holder that lost its lock was ended"
 
 # A waiter does not outlast a signal for its whole --timeout, and says what it leaves; nothing, if it has reached no node.
-ends_by_sigterm "$waiter"
+ends_at_sigterm "$waiter" "a waiter without a quorum"
 [[ $(<"$DIR/said") == *'lock: no answer; '* ]] || fail "a waiter without a quorum said: $(<"$DIR/said")"
 "$BIN/dkvctl" -e "$(client_of n1)" -t 60s lock "$lock" -- true 2>"$DIR/said" &
 OTHERS+=("$!")
 wait_until 20 "a question" process_hears_ctrl_c "$!"
-ends_by_sigterm "$!"
+ends_at_sigterm "$!" "one that reached no node"
 [[ ! -s $DIR/said ]] || fail "one that reached no node said: $(<"$DIR/said")"

@@ -17,24 +17,15 @@ unread() { # ARGS... of dkvctl, whose messages nobody reads
     OTHERS+=("$!")
 }
 
-ends_at_sigterm() { # WHAT CODE-PATTERN [PID]; else of the last that was started
-    local pid=${3:-$!} code=0
-    kill "$pid"
-    wait_until 10 "$1 to end" process_is_gone "$pid"
-    wait "$pid" || code=$?
-    [[ $code =~ ^($2)$ ]] || fail "$1 left with $code"
-    say "$1 has ended"
-}
-
 printf 'imported\tx\n' >&8
 unread import --format tsv -
 wait_until 20 "a line to be stored" quiet ctl exists imported
-ends_at_sigterm "an import" '143|6'
+ends_at_sigterm "$!" "an import" '143|6'
 
 before=$(commits)
 unread bench --clients 4 --keys 50 --seconds 600 >"$DIR/full"
 wait_until 20 "the first puts" commits_passed "$((before + 100))"
-ends_at_sigterm "a bench" 6
+ends_at_sigterm "$!" "a bench" 6
 
 one_waits() { [[ $(ctl lock held --wait 1ms -- true 2>&1) == *'waiting before this: 1' ]]; }
 unread lock held --ttl 5s -- sh -c "echo \$\$ >'$DIR/job'; exec sleep 60"
@@ -43,9 +34,9 @@ wait_until 20 "a holder" test -s "$DIR/job"
 unread lock held --wait 60s -- true
 wait_until 20 "a waiter" one_waits
 node_signal STOP n1
-ends_at_sigterm "a waiter" 143
+ends_at_sigterm "$!" "a waiter"
 wait_until 10 "the end of a command whose lock is lost" process_is_gone "$(<"$DIR/job")"
-ends_at_sigterm "its holder" '143|4' "$holder"
+ends_at_sigterm "$holder" "its holder" '143|4'
 node_signal CONT n1
 
 # A signal that the command takes for itself costs no message. The three seconds are a measuring interval.
@@ -55,7 +46,7 @@ wait_until 20 "a holder" test -e "$DIR/began"
 kill -HUP "$!"
 wait_until 20 "the command to go on" test -e "$DIR/reloaded"
 [[ /proc/$!/fd/2 -ef $DIR/full ]] || fail "a holder that goes on has given up its standard error"
-ends_at_sigterm "that holder" 143
+ends_at_sigterm "$!" "that holder"
 
 # It has to say that the second write may have happened.
 echo 'put first x' >&8
@@ -64,4 +55,4 @@ wait_until 20 "a write" test -s "$DIR/first"
 node_signal STOP n1
 echo 'put second x' >&8
 wait_until 20 "a question" process_hears_ctrl_c "$!"
-ends_at_sigterm "a put" 6
+ends_at_sigterm "$!" "a put" 6

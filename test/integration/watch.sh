@@ -113,11 +113,7 @@ ends_though_stuck() { # STDERR [-- COMMAND...]
     OTHERS+=("$watcher")
     read -r -N 1000 -t 20 -u 7 _ || fail "$*: the watch did not begin to print"
     wait_until 10 "the pipe to be full" fills_up "$DIR/pipe"
-    kill -TERM "$watcher"
-    wait_until 10 "a watch whose reader is stuck to end ($*)" process_is_gone "$watcher"
-    code=0
-    wait "$watcher" || code=$?
-    ((code == 143)) || fail "$*: a watch whose reader is stuck left with $code"
+    ends_at_sigterm "$watcher" "a watch whose reader is stuck ($*)"
     exec 7<&-
 }
 expect_out OK ctl put w:large "@$DIR/large"

@@ -198,6 +198,14 @@ process_hears_ctrl_c() { # PID
     (((0x$(awk '$1 == "SigBlk:" { print $2 }' "/proc/$1/status") & 0x14002) == 0x4002))
 }
 
+ends_at_sigterm() { # PID WHAT [EXIT-CODES], as 143|6; else it is to end by the signal
+    local code=0
+    kill "$1"
+    wait_until 10 "$2 to end" process_is_gone "$1"
+    wait "$1" || code=$?
+    [[ $code =~ ^(${3:-143})$ ]] || fail "$2 left with $code"
+}
+
 fills_up() { # PIPE: it is given more, and is full
     [[ $(LC_ALL=C dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock 2>&1) == *'temporarily unavailable'* ]]
 }
