@@ -21,7 +21,7 @@ struct hello {
 
 struct welcome {
     struct peer_identity who;
-    bool knew; /* the answerer knew the caller's incarnation before */
+    bool knew; /* the answerer has the caller's incarnation on record */
 };
 
 struct refuse {

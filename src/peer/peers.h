@@ -44,7 +44,7 @@ struct peer_identity {
 struct peer_answer {
     const struct peer_identity *who; /* of the node that answered */
     dkv_err err;         /* DKV_OK: welcome; else refused, with what its peers_answer() was given */
-    bool knew;           /* welcome: it had our incarnation on record before */
+    bool knew;           /* welcome: it had our incarnation on record */
     struct slice detail; /* refused: one sentence */
 };
 
@@ -90,7 +90,7 @@ void peers_dialed(struct peers *p, uint32_t node, struct stream *s, bool refused
 /* A stream was accepted on the peer port; taken. */
 void peers_accepted(struct peers *p, struct stream *s, uint64_t now_ms);
 
-/* Answer a hello. DKV_OK: welcome; knew says that we knew this very incarnation before. Else refused with
+/* Answer a hello. DKV_OK: welcome; knew says that this very incarnation is on record. Else refused with
  * detail (one sentence, copied). A caller that has gone meanwhile makes this a no-op; h is void afterwards.
  */
 void peers_answer(struct peers *p, struct handshake *h, dkv_err err, bool knew, struct slice detail);

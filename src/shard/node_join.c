@@ -140,7 +140,8 @@ static bool node_record(struct node *n, const struct peer_identity *who, struct 
     return false;
 }
 
-/* Unless the node was disowned meanwhile. */
+/* Unless the node was disowned meanwhile. The caller is told what a second hello would be told: this node may
+ * have begun to vote since, and a new one that it does not know waits for all others. */
 static void node_on_recorded(struct node *n, struct recording *rec)
 {
     bool other = join_is_taken(&n->join, rec->node, rec->incarnation, rec->life);
@@ -150,7 +151,8 @@ static void node_on_recorded(struct node *n, struct recording *rec)
         join_remember(&n->join, rec->node, rec->incarnation, rec->life);
     }
     if (h != NULL) {
-        peers_answer(n->peers, h, other ? DKV_REFUSED : DKV_OK, false,
+        bool knows = !other && rec->life >= map_node(node_map(n), rec->node)->life;
+        peers_answer(n->peers, h, other ? DKV_REFUSED : DKV_OK, knows,
                      other ? slice_str("another node of that name came first") : (struct slice){0});
     }
 }

@@ -6,6 +6,7 @@
 #define SHARDS    4u
 #define NODES_TOP 5u
 #define SEEDS     8u
+#define FOUNDINGS 100u
 
 static struct world *world;
 static struct asked writers[NODES_TOP + 1][SHARDS];
@@ -130,6 +131,25 @@ START_TEST(leaders_stay_where_every_disk_is_slow)
 }
 END_TEST
 
+/* A node may begin to vote while it still writes down who has just greeted it. */
+START_TEST(a_bare_majority_founds_a_cluster_without_the_others)
+{
+    uint32_t majority = (uint32_t)_i;
+    for (unsigned seed = 1; seed <= FOUNDINGS; seed++) {
+        world = world_new(seed, 2 * majority - 1, 2 * majority - 1, 1);
+        slow_down(seed % 4 * UINT64_C(10));
+        for (uint32_t i = 1; i <= majority; i++) {
+            world_start(world, i);
+            pass_ms(world, rng_below(&world->rng, 150));
+        }
+        while (world_leader(world, SHARD) == 0) {
+            ck_assert_msg(world_step(world, 20000), "seed %u: no leader", seed);
+        }
+        world_free(world);
+    }
+}
+END_TEST
+
 Suite *elections_suite(void)
 {
     Suite *s = suite_create("elections");
@@ -138,6 +158,7 @@ Suite *elections_suite(void)
     tcase_add_loop_test(t, a_dead_leader_is_followed_after_a_few_writes_and_round_trips, 0,
                         sizeof failovers / sizeof failovers[0]);
     tcase_add_test(t, leaders_stay_where_every_disk_is_slow);
+    tcase_add_loop_test(t, a_bare_majority_founds_a_cluster_without_the_others, 2, 5);
     suite_add_tcase(s, t);
     return s;
 }
