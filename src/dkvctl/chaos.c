@@ -31,6 +31,7 @@
 
 #define CHAOS_TURN_MS    10u
 #define CHAOS_ALIVE_US   30000000u /* for every shard to take writes again after all was healed */
+#define CHAOS_SILENT_US  5000000u  /* of those, until it is said what is waited for */
 #define CHAOS_EQUAL_US   30000000u /* for the replicas of one more shard to be compared after the load */
 #define CHAOS_OTHERS_US  10000000u /* the same of a cluster that may do so every five minutes */
 #define CHAOS_LOOK_US    100000u   /* from one look at the states to the next */
@@ -44,13 +45,14 @@ struct course {
     struct chaos *chaos;
     uv_loop_t loop;
     uv_timer_t turn;
-    uv_signal_t signals[PROCESS_END_SIGNALS];
     uv_poll_t commands; /* told: stdin */
     bool told_all;      /* it has ended */
     size_t next;        /* fault of the schedule */
     bool hurting;       /* the one before it is not healed */
     bool ended;         /* the load */
 };
+
+static volatile sig_atomic_t course_is_signalled;
 
 /* ---- events ------------------------------------------------------------------------------------------- */
 
@@ -123,7 +125,7 @@ static bool course_has_time(const struct course *o)
 {
     const struct chaos *c = o->chaos;
     bool time = c->told ? !o->told_all : session_now_us() - c->begun_us < 1000000 * c->seconds;
-    return time && c->interrupts == 0 && c->nodes.lost.len == 0;
+    return time && !c->interrupted && c->nodes.lost.len == 0;
 }
 
 /* Nodes do what faults want; and the next fault begins or ends when its time has come. */
@@ -133,7 +135,7 @@ static void course_turn_schedule(struct course *o)
     uint64_t ms = (session_now_us() - c->begun_us) / 1000;
     bool more = o->next < schedule_count(&c->schedule);
     struct fault f = more ? schedule_get(&c->schedule, o->next) : (struct fault){0};
-    if (o->hurting && (ms >= f.at_ms + f.for_ms || c->interrupts > 0)) {
+    if (o->hurting && (ms >= f.at_ms + f.for_ms || c->interrupted)) {
         course_heal(o, &f);
     } else if (!o->hurting && more && ms >= f.at_ms && course_has_time(o)) {
         course_hurt(o, &f);
@@ -179,36 +181,42 @@ static void course_on_commands(uv_poll_t *handle, int status, int events)
 static void course_on_turn(uv_timer_t *timer)
 {
     struct course *o = CONTAINER(timer, struct course, turn);
+    if (course_is_signalled && !o->chaos->interrupted) {
+        o->chaos->interrupted = true;
+        out_note(o->chaos->ctl, "chaos: ends as soon as there is a verdict; once more: at once, without one");
+    }
     if (o->chaos->nodes.local.nodes > 0) {
         course_turn_schedule(o);
     }
 }
 
-static void course_on_signal(uv_signal_t *handle, int number)
+/* Not by the loop, which may wait for a reader of the timeline. SIGHUP is never the second signal: when a
+ * terminal is closed, its shell sends one and the kernel another. */
+static void course_on_signal(int number)
 {
-    struct chaos *c = handle->data;
-    if (number == SIGHUP && c->interrupts > 0) {
-        return; /* when a terminal is closed, its shell sends one and the kernel another */
+    if (course_is_signalled && number != SIGHUP) {
+        _exit(128 + number);
     }
-    c->interrupts++;
-    if (c->interrupts > 1) {
-        fflush(stdout);
-        _Exit(128 + number);
+    course_is_signalled = 1;
+}
+
+static void course_handle_signals(void (*handler)(int))
+{
+    struct sigaction action = {.sa_handler = handler, .sa_flags = SA_RESTART};
+    sigfillset(&action.sa_mask);
+    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
+        if (process_is_told_to_end_by(process_end_signals[i])) {
+            sigaction(process_end_signals[i], &action, NULL);
+        }
     }
-    out_note(c->ctl, "chaos: ends as soon as there is a verdict; once more: at once, without one");
 }
 
 /* Its loop is made. DKV_CONFIG: stdin is nothing that can be waited for. */
 static dkv_err course_open(struct course *o, struct chaos *c)
 {
     uv_timer_init(&o->loop, &o->turn);
-    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
-        uv_signal_init(&o->loop, &o->signals[i]);
-        o->signals[i].data = c;
-        if (process_is_told_to_end_by(process_end_signals[i])) {
-            uv_signal_start(&o->signals[i], course_on_signal, process_end_signals[i]);
-        }
-    }
+    course_is_signalled = 0;
+    course_handle_signals(course_on_signal);
     uv_timer_start(&o->turn, course_on_turn, CHAOS_TURN_MS, CHAOS_TURN_MS);
     if (!c->told) {
         return DKV_OK;
@@ -228,9 +236,7 @@ static void course_close(struct course *o)
     }
     uv_run(&o->loop, UV_RUN_NOWAIT);
     uv_close((uv_handle_t *)&o->turn, NULL);
-    for (size_t i = 0; i < PROCESS_END_SIGNALS; i++) {
-        uv_close((uv_handle_t *)&o->signals[i], NULL);
-    }
+    course_handle_signals(SIG_DFL);
     if (o->chaos->told) {
         uv_close((uv_handle_t *)&o->commands, NULL);
     }
@@ -263,6 +269,18 @@ static bool chaos_ask_status(const struct chaos *c, struct status_view *s, struc
            status_view_read(s, &rep) == DKV_OK && s->count == load_shards(c->load);
 }
 
+/* For every shard to take writes. Not in vain if a node fails meanwhile. */
+static bool course_waits_in_vain(struct course *o, uint64_t until_us)
+{
+    while (!load_is_alive(o->chaos->load) && o->chaos->nodes.lost.len == 0) {
+        if (session_now_us() >= until_us) {
+            return true;
+        }
+        uv_run(&o->loop, UV_RUN_ONCE);
+    }
+    return false;
+}
+
 /* Whether every shard takes writes that began after all was healed. Once a node has failed, that is not
  * waited for, and so not judged. */
 static bool course_heal_all(struct course *o)
@@ -270,12 +288,12 @@ static bool course_heal_all(struct course *o)
     struct chaos *c = o->chaos;
     uint64_t begin = session_now_us();
     load_doubt(c->load);
-    while (!load_is_alive(c->load) && session_now_us() < begin + CHAOS_ALIVE_US && c->nodes.lost.len == 0) {
-        uv_run(&o->loop, UV_RUN_ONCE);
+    if (course_waits_in_vain(o, begin + CHAOS_SILENT_US)) {
+        out_note(c->ctl, "chaos: waits up to %u s for every shard to take writes", CHAOS_ALIVE_US / 1000000);
+        c->stuck = course_waits_in_vain(o, begin + CHAOS_ALIVE_US);
     }
     chaos_close_event(c); /* the time until now is the last fault's */
     bool is_alive = load_is_alive(c->load);
-    c->stuck = !is_alive && c->nodes.lost.len == 0;
     if (is_alive) {
         chaos_say(c, "all is healed, and every shard takes writes %" PRIu64 " ms later",
                   (session_now_us() - begin) / 1000);

@@ -90,8 +90,8 @@ struct chaos {
     size_t endpoint_count;
     struct input in; /* told: stdin */
     uint64_t begun_us;
-    struct buf events;   /* struct chaos_event */
-    unsigned interrupts; /* SIGINT, SIGTERM, SIGHUP so far */
+    struct buf events; /* struct chaos_event */
+    bool interrupted;  /* by SIGINT, SIGTERM or SIGHUP */
 
     /* out */
     bool stuck;                 /* some shard took no writes after all was healed */

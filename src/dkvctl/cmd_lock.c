@@ -212,6 +212,7 @@ static int lock_take(struct holder *h)
 {
     struct reply rep;
     if (lock_wait(h, &rep) != DKV_OK) {
+        lock_give_back(h); /* its place, if it has one, before it may have to wait for a reader */
         return lock_refused(&rep);
     }
     lock_note_held(h);

@@ -110,10 +110,10 @@ wait_until 60 "the load to begin" test -s "$DIR/out/12/history.jsonl"
 echo 'pause all' >&"$told"
 node_signal STOP n1
 printf 'heal\nend\n' >&"$told"
-expect 5 ctl -t 2s put two seconds # so long nothing can be written
+wait_until 20 "it to say what it waits for" grep -q 'waits up to 30 s for every shard to take writes' "$DIR/gap"
 node_signal CONT n1
 wait_until 20 "the gap to be told" grep -q 'without a write' "$DIR/gap"
-grep -qE 'without a write +[0-9]{4,} ms' "$DIR/gap" || fail "two seconds are told as $(<"$DIR/gap")"
+grep -qE 'without a write +[0-9]{4,} ms' "$DIR/gap" || fail "five seconds are told as $(<"$DIR/gap")"
 disown "$run"
 kill -KILL "$run"
 

@@ -17,6 +17,8 @@ unread() { # ARGS... of dkvctl, whose messages nobody reads
     OTHERS+=("$!")
 }
 
+waits_for_reader() { grep -qs pipe_write "/proc/$1/wchan"; } # PID
+
 printf 'imported\tx\n' >&8
 unread import --format tsv -
 wait_until 20 "a line to be stored" quiet ctl exists imported
@@ -27,10 +29,26 @@ unread bench --clients 4 --keys 50 --seconds 600 >"$DIR/full"
 wait_until 20 "the first puts" commits_passed "$((before + 100))"
 ends_at_sigterm "$!" "a bench" 6
 
+expect 0 ctl backup --rate 0 "$DIR/backup"
+unread restore --overwrite "$DIR/backup" >"$DIR/full"
+wait_until 20 "a restore to tell what it did" waits_for_reader "$!"
+ends_at_sigterm "$!" "a restore"
+
+# The first signal only ends its faults.
+unread chaos run --seconds 600 --seed 1 --faults none --clients 1 --out "$DIR/chaos" >/dev/null
+wait_until 20 "the load to begin" test -s "$DIR/chaos/1/history.jsonl"
+kill -INT "$!"
+wait_until 20 "a chaos run to say that it has heard" waits_for_reader "$!"
+ends_at_sigterm "$!" "a chaos run"
+
 one_waits() { [[ $(ctl lock held --wait 1ms -- true 2>&1) == *'waiting before this: 1' ]]; }
 unread lock held --ttl 5s -- sh -c "echo \$\$ >'$DIR/job'; exec sleep 60"
 holder=$!
 wait_until 20 "a holder" test -s "$DIR/job"
+unread lock held --wait 100ms -- true
+wait_until 20 "one that gives up" waits_for_reader "$!"
+! one_waits || fail "one that has given up keeps its place while it says so"
+ends_at_sigterm "$!" "one that has given up"
 unread lock held --wait 60s -- true
 wait_until 20 "a waiter" one_waits
 node_signal STOP n1
