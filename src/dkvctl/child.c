@@ -156,7 +156,7 @@ int child_start(struct child *c, uv_loop_t *loop)
         if (c->has_input) {
             child_close((uv_handle_t *)&c->pipe);
         }
-        c->code = out_cannot_run(c->argv[0], -err);
+        c->code = out_cannot_run(options.file, -err);
         return c->code;
     }
     if (c->has_input) {

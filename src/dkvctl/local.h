@@ -86,7 +86,7 @@ dkv_err local_start(const struct local *l, unsigned i, pid_t *pid, struct buf *w
 /* Send a signal. DKV_NOT_FOUND: the node is down. */
 dkv_err local_signal(const struct local *l, unsigned i, int number) MUST_CHECK;
 
-/* Wait until it is down. False: it still runs after ms. */
+/* Wait until its process has ended, and so has let go of ports and files. False: it still runs after ms. */
 bool local_wait_down(const struct local *l, unsigned i, uint64_t ms);
 
 /* Every node that is not paused is well, and every shard has a leader. Blocks while it asks them. */

@@ -71,9 +71,11 @@ dkv_err local_signal(const struct local *l, unsigned i, int number)
 
 bool local_wait_down(const struct local *l, unsigned i, uint64_t ms)
 {
+    char path[PATH_MAX];
+    local_path(l, i, "data/LOCK", path);
     for (uint64_t waited = 0;; waited += LOCAL_POLL_MS) {
         pid_t pid = 0;
-        if (local_holder(l, i, &pid) == DKV_NOT_FOUND) {
+        if (local_holder(l, i, &pid) == DKV_NOT_FOUND && !lockfile_signer_runs(path)) {
             return true;
         }
         if (waited >= ms) {
@@ -292,6 +294,10 @@ dkv_err local_start(const struct local *l, unsigned i, pid_t *pid, struct buf *w
     char path[PATH_MAX];
     struct local_birth b = {.parent = l->bound ? getpid() : 0};
     struct local_command command = {0};
+    if (!process_sees_itself()) {
+        buf_put_text(why, "it could not be stopped again: /proc is missing, or of another pid namespace");
+        return DKV_IO;
+    }
     local_path(l, i, "", path);
     if (mkdir(path, 0700) < 0 && errno != EEXIST) {
         return local_refuse(why, path, errno);

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -37,5 +38,9 @@ void lockfile_keep(const struct lockfile *l);
  * is just starting, or in another process-id namespace). Not for the holder itself: closing any descriptor of
  * the file drops its lock. */
 dkv_err lockfile_holder(const char *path, pid_t *pid) MUST_CHECK;
+
+/* The process that took it last has not ended. One that is killed loses this lock first, and its ports later:
+ * the more connections it had, the longer that takes. Not for the holder itself, either. */
+bool lockfile_signer_runs(const char *path);
 
 #endif

@@ -11,9 +11,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define FIELD_STATE  3
-#define FIELD_PARENT 4
-#define FIELD_START  22
+#define FIELD_STATE   3
+#define FIELD_PARENT  4
+#define FIELD_THREADS 20
+#define FIELD_START   22
 
 const int process_end_signals[PROCESS_END_SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
 
@@ -40,12 +41,24 @@ struct process process_look(pid_t pid)
     stat[got < 0 ? 0 : got] = '\0';
     struct slice state = process_field(stat, FIELD_STATE);
     uint64_t parent = 0;
+    uint64_t threads = 0;
     uint64_t start = 0;
     if (state.len != 1 || text_parse_u64(process_field(stat, FIELD_PARENT), &parent) != DKV_OK ||
+        text_parse_u64(process_field(stat, FIELD_THREADS), &threads) != DKV_OK ||
         text_parse_u64(process_field(stat, FIELD_START), &start) != DKV_OK) {
         return (struct process){0};
     }
-    return (struct process){.state = (char)state.data[0], .parent = (pid_t)parent, .start_ticks = start};
+    struct process p = {.state = (char)state.data[0], .parent = (pid_t)parent, .start_ticks = start};
+    p.runs = (p.state != 'Z' && p.state != 'X') || threads > 1;
+    return p;
+}
+
+bool process_sees_itself(void)
+{
+    char self[16] = "";
+    uint64_t pid = 0;
+    return readlink("/proc/self", self, sizeof self - 1) > 0 &&
+           text_parse_u64(slice_str(self), &pid) == DKV_OK && (pid_t)pid == getpid();
 }
 
 bool process_is_nohup(void)
@@ -72,15 +85,6 @@ static bool process_descends(pid_t pid, pid_t from, uint64_t ticks)
         pid = p.start_ticks < ticks ? 0 : p.parent;
     } while (pid != 0 && pid != from);
     return pid == from;
-}
-
-/* In the /proc of another pid namespace the numbers are those of other processes. */
-static bool process_sees_itself(void)
-{
-    char self[16] = "";
-    uint64_t pid = 0;
-    return readlink("/proc/self", self, sizeof self - 1) > 0 &&
-           text_parse_u64(slice_str(self), &pid) == DKV_OK && (pid_t)pid == getpid();
 }
 
 static bool process_has_children(void)

@@ -16,10 +16,14 @@ struct process {
     char state; /* 'R', 'S', 'T', 'Z', ... */
     pid_t parent;
     uint64_t start_ticks; /* since boot */
+    bool runs;            /* some thread of it, so it may have descriptors; the state is that of the first */
 };
 
 /* All zeroes: there is none, or none that this user may see. */
 struct process process_look(pid_t pid);
+
+/* /proc is there, and not that of another pid namespace, whose numbers are those of other processes. */
+bool process_sees_itself(void);
 
 /* This process ignores SIGHUP, as nohup(1) has it. */
 bool process_is_nohup(void);

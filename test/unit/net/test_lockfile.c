@@ -86,6 +86,23 @@ START_TEST(a_killed_process_leaves_no_lock_behind)
 }
 END_TEST
 
+START_TEST(who_signed_is_known_until_it_has_ended)
+{
+    struct lockfile l;
+    siginfo_t info;
+    ck_assert(!lockfile_signer_runs(path));
+    ck_assert_int_eq(lockfile_take(&l, path), DKV_OK);
+    lockfile_drop(&l);
+    ck_assert(lockfile_signer_runs(path));
+    struct child c = child_start();
+    ck_assert_int_eq(kill(c.pid, SIGKILL), 0);
+    ck_assert_int_eq(waitid(P_PID, (id_t)c.pid, &info, WEXITED | WNOWAIT), 0);
+    ck_assert(!lockfile_signer_runs(path)); /* a zombie */
+    child_kill(&c);
+    ck_assert(!lockfile_signer_runs(path));
+}
+END_TEST
+
 START_TEST(a_directory_that_cannot_be_locked_is_not_said_to_be)
 {
     struct lockfile l;
@@ -163,6 +180,7 @@ Suite *lockfile_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, a_second_process_is_refused_and_told_who_has_it);
     tcase_add_test(t, a_killed_process_leaves_no_lock_behind);
+    tcase_add_test(t, who_signed_is_known_until_it_has_ended);
     tcase_add_test(t, a_directory_that_cannot_be_locked_is_not_said_to_be);
     tcase_add_test(t, a_dropped_lock_can_be_taken);
     tcase_add_test(t, who_only_reads_is_refused_while_it_is_taken);
