@@ -40,8 +40,8 @@ struct disk_make {
 };
 
 struct disk_space {
-    uint64_t free;  /* bytes that this process may still write to a new file */
-    uint64_t total; /* of the file system */
+    uint64_t free;  /* bytes that this process may still write to a new file; UINT64_MAX: no limit is known */
+    uint64_t total; /* of the file system; 0: it does not tell */
 };
 
 struct disk_ops {

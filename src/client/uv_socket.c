@@ -195,6 +195,7 @@ static int socket_connect(struct client_socket *s, const struct sockaddr *to, so
         return uv_translate_sys_error(errno);
     }
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on); /* it may get the port of a node that is down */
     int err = connect(fd, to, len) == 0 || errno == EINPROGRESS ? 0 : uv_translate_sys_error(errno);
     if (err == 0) {
         err = uv_poll_init_socket(s->client->loop, &s->poll, fd);

@@ -315,6 +315,7 @@ static void raw_dial(struct raw_conn *c)
     c->road->open++;
     c->state = RAW_CONNECTING;
     setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    setsockopt(c->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on); /* as in client/uv_socket.c */
     if (connect(c->fd, (const struct sockaddr *)&c->to->address, c->to->len) != 0 && errno != EINPROGRESS) {
         raw_break(c, strerror(errno));
         return;

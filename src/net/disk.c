@@ -300,7 +300,7 @@ static bool disk_takes_no_file(int dir)
     return false;
 }
 
-/* What the file system has, or the errno. */
+/* What the file system has, or the errno. One without a size, as ramfs, says that no block is free. */
 static int disk_statvfs(int dir, struct disk_space *out)
 {
     struct statvfs st;
@@ -308,10 +308,9 @@ static int disk_statvfs(int dir, struct disk_space *out)
         return errno;
     }
     bool lacks_inodes = st.f_files > 0 && st.f_favail == 0 && disk_takes_no_file(dir);
-    *out = (struct disk_space){
-        .free = lacks_inodes ? 0 : (uint64_t)st.f_bavail * st.f_frsize,
-        .total = (uint64_t)st.f_blocks * st.f_frsize,
-    };
+    uint64_t total = (uint64_t)st.f_blocks * st.f_frsize;
+    uint64_t room = total == 0 ? UINT64_MAX : (uint64_t)st.f_bavail * st.f_frsize;
+    *out = (struct disk_space){.free = lacks_inodes ? 0 : room, .total = total};
     return 0;
 }
 
@@ -414,11 +413,12 @@ static dkv_err disk_create(struct disk *disk, const char *name, struct disk_file
 
 /* Have what was appended written back, piece by piece: all of it at the end made a journal's write to the
  * same disk wait for up to 95 ms at 300 MB (this: 35), and a sync of each piece made one in a hundred wait
- * 3.6 ms (this: 0.6; test/bench/pause.c). It makes nothing durable: disk_publish() does. */
+ * 3.6 ms (this: 0.6; test/bench/pause.c). It makes nothing durable: disk_publish() does, also where the
+ * kernel has no such call. Any other error may be that of a write, which is told only once. */
 static int disk_write_back(struct net_file *f)
 {
     const unsigned all = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    if (sync_file_range(f->fd, (off_t)f->written, (off_t)(f->end - f->written), all) < 0) {
+    if (sync_file_range(f->fd, (off_t)f->written, (off_t)(f->end - f->written), all) < 0 && errno != ENOSYS) {
         return errno;
     }
     f->written = f->end;

@@ -95,7 +95,8 @@ struct tcp;
 struct tcp *tcp_new(struct net *n); /* NULL: no memory */
 uv_tcp_t *tcp_handle(struct tcp *t);
 
-/* As uv_tcp_connect(); cb gets a request whose data is as given. UV_ECANCELED: tcp_close() was called. */
+/* As uv_tcp_connect(); cb gets a request whose data is as given. UV_ECANCELED: tcp_close() was called.
+ * The kernel may give it the port of a node that is down: that can listen there all the same. */
 int tcp_connect(struct tcp *t, const struct sockaddr *to, uv_connect_cb cb, void *data);
 
 /* The handle is connected: give it its options and name and begin to read. It breaks when the other end

@@ -355,8 +355,14 @@ struct tcp *tcp_new(struct net *n)
 
 int tcp_connect(struct tcp *t, const struct sockaddr *to, uv_connect_cb cb, void *data)
 {
+    static const int on = 1;
+    int fd = -1;
     t->connect.data = data;
-    return uv_tcp_connect(&t->connect, &t->handle, to, cb);
+    int rc = uv_tcp_connect(&t->connect, &t->handle, to, cb);
+    if (rc == 0 && uv_fileno((const uv_handle_t *)&t->handle, &fd) == 0) {
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    }
+    return rc;
 }
 
 void tcp_format_peer(const struct sockaddr *a, char *out, size_t n)

@@ -53,6 +53,7 @@ integration_tests = \
 	test/integration/metrics.sh \
 	test/integration/no-memory.sh \
 	test/integration/no-quorum.sh \
+	test/integration/odd-machine.sh \
 	test/integration/one-node.sh \
 	test/integration/only-replicas.sh \
 	test/integration/paused-leader.sh \
