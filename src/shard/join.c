@@ -71,13 +71,17 @@ enum join_verdict join_judge(const struct join *j, const struct peer_identity *w
     return who->voting || founds ? JOIN_RECORD : JOIN_WELCOME;
 }
 
+bool join_knows(const struct join *j, uint32_t node, const uint8_t incarnation[PEER_INCARNATION_BYTES])
+{
+    return join_is_recorded(j, node, incarnation) && j->nodes[node].life >= map_node(j->map, node)->life;
+}
+
 bool join_hears(const struct join *j, const struct peer_identity *who)
 {
     if (who == NULL || who->node == 0 || who->node > j->map->node_count) {
         return false;
     }
-    return join_is_recorded(j, who->node, who->incarnation) &&
-           j->nodes[who->node].life >= map_node(j->map, who->node)->life;
+    return join_knows(j, who->node, who->incarnation);
 }
 
 void join_answered(struct join *j, const struct peer_identity *who, bool knows_us)

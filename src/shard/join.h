@@ -86,7 +86,10 @@ enum join_verdict join_judge(const struct join *j, const struct peer_identity *w
 bool join_is_taken(const struct join *j, uint32_t node, const uint8_t incarnation[PEER_INCARNATION_BYTES],
                    uint32_t life);
 
-/* May Raft messages of who be heard: its incarnation is recorded, and its life is not over. NULL is fine. */
+/* That incarnation of a node of the map is recorded, and its life is not over. */
+bool join_knows(const struct join *j, uint32_t node, const uint8_t incarnation[PEER_INCARNATION_BYTES]);
+
+/* May Raft messages of who be heard: it is known so. NULL is fine. */
 bool join_hears(const struct join *j, const struct peer_identity *who);
 
 /* Our hello was answered by who; knows_us: it had our incarnation on record. */

@@ -140,8 +140,8 @@ static bool node_record(struct node *n, const struct peer_identity *who, struct 
     return false;
 }
 
-/* Unless the node was disowned meanwhile. The caller is told what a second hello would be told: this node may
- * have begun to vote since, and a new one that it does not know waits for all others. */
+/* Unless the node was disowned meanwhile. The caller is told that it is known, as at a second hello: this
+ * node may have begun to vote since, and a new one that it does not know waits for all others. */
 static void node_on_recorded(struct node *n, struct recording *rec)
 {
     bool other = join_is_taken(&n->join, rec->node, rec->incarnation, rec->life);
@@ -151,8 +151,8 @@ static void node_on_recorded(struct node *n, struct recording *rec)
         join_remember(&n->join, rec->node, rec->incarnation, rec->life);
     }
     if (h != NULL) {
-        bool knows = !other && rec->life >= map_node(node_map(n), rec->node)->life;
-        peers_answer(n->peers, h, other ? DKV_REFUSED : DKV_OK, knows,
+        peers_answer(n->peers, h, other ? DKV_REFUSED : DKV_OK,
+                     join_knows(&n->join, rec->node, rec->incarnation),
                      other ? slice_str("another node of that name came first") : (struct slice){0});
     }
 }
