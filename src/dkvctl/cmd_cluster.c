@@ -233,24 +233,14 @@ static int up_prepare(struct up *u)
     return code;
 }
 
-/* Node i is to be started. What was just killed of it is waited for, as that may still listen. */
-static bool up_finds_down(const struct up *u, unsigned i)
-{
-    pid_t pid = 0;
-    if (local_state(&u->l, i, &pid) != LOCAL_DOWN) {
-        return false;
-    }
-    (void)local_wait_down(&u->l, i, CLUSTER_KILL_MS); /* else its port or its start says what is in the way */
-    return true;
-}
-
 /* Before any node is started: whoever listens on a port of ours would be taken for the node that could not,
  * and what the others had begun would bind the next try. */
 static bool up_has_ports(const struct up *u)
 {
     bool all = true;
     for (unsigned i = 1; i <= u->l.nodes; i++) {
-        uint64_t taken = up_finds_down(u, i) ? local_taken_port(&u->l, i) : 0;
+        pid_t pid = 0;
+        uint64_t taken = local_state(&u->l, i, &pid) == LOCAL_DOWN ? local_taken_port(&u->l, i) : 0;
         if (taken != 0) {
             out_error("cluster up: n%u cannot start: port %" PRIu64 " is in use", i, taken);
             all = false;
@@ -276,7 +266,8 @@ static int up_start_down(struct up *u)
     struct buf why = {0};
     int code = CTL_GO;
     for (unsigned i = 1; i <= u->l.nodes && code == CTL_GO; i++) {
-        if (u->started[i] == 0 && up_finds_down(u, i) &&
+        pid_t pid = 0;
+        if (u->started[i] == 0 && local_state(&u->l, i, &pid) == LOCAL_DOWN &&
             local_start(&u->l, i, &u->started[i], &why) != DKV_OK) {
             out_error("cluster up: n%u cannot start: %s", i, buf_text(&why));
             u->started[i] = 0;
@@ -607,8 +598,8 @@ static int down_all(const struct ctl *ctl, const struct local *l)
     bool was_up[NODES_MAX + 1] = {false};
     for (unsigned i = 1; i <= l->nodes; i++) {
         dkv_err err = local_signal(l, i, SIGTERM);
-        was_up[i] = err != DKV_NOT_FOUND;
-        if (err == DKV_OK && local_signal(l, i, SIGCONT) == DKV_IO) { /* a paused one has to hear of it */
+        was_up[i] = err != DKV_NOT_FOUND || !local_wait_down(l, i, 0); /* or was just killed */
+        if (err == DKV_OK && local_signal(l, i, SIGCONT) == DKV_IO) {  /* a paused one has to hear of it */
             code = 1;
         }
     }

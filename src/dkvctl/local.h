@@ -71,7 +71,7 @@ unsigned local_find(const struct local *l, const char *name);
  * this one sees every node. DKV_NOT_FOUND: no such directory. DKV_LOCKED, DKV_IO: why. */
 dkv_err local_lock(const char *dir, uint64_t ms, struct lockfile *lock, struct buf *why) MUST_CHECK;
 
-/* What node i is doing; *pid is set unless it is down. */
+/* What node i is doing; *pid is set unless it is down. One that was just killed is waited for. */
 enum local_state local_state(const struct local *l, unsigned i, pid_t *pid);
 
 /* Nobody on this machine listens there. */

@@ -19,6 +19,7 @@
 
 #define LOCAL_OWN_FLAGS 16 /* words that every node gets */
 #define LOCAL_POLL_MS   20u
+#define LOCAL_END_MS    5000u /* for the kernel to take a process apart */
 
 void local_sleep_ms(unsigned ms)
 {
@@ -47,16 +48,21 @@ static dkv_err local_holder(const struct local *l, unsigned i, pid_t *pid)
     return started == DKV_NOT_FOUND ? node : started;
 }
 
+/* To be asked after its holder: in the other order one that ends in between would seem to be gone. */
+static bool local_is_ending(const struct local *l, unsigned i)
+{
+    char path[PATH_MAX];
+    local_path(l, i, "data/LOCK", path);
+    return lockfile_signer_is_ending(path);
+}
+
 enum local_state local_state(const struct local *l, unsigned i, pid_t *pid)
 {
-    if (local_holder(l, i, pid) != DKV_OK) {
+    dkv_err err = local_holder(l, i, pid);
+    if (local_is_ending(l, i) && local_wait_down(l, i, LOCAL_END_MS)) {
         return LOCAL_DOWN;
     }
-    char state = process_look(*pid).state;
-    if (state == '\0' || state == 'Z' || state == 'X') {
-        return LOCAL_DOWN;
-    }
-    return state == 'T' ? LOCAL_PAUSED : LOCAL_UP;
+    return err != DKV_OK ? LOCAL_DOWN : process_look(*pid).state == 'T' ? LOCAL_PAUSED : LOCAL_UP;
 }
 
 dkv_err local_signal(const struct local *l, unsigned i, int number)
@@ -71,11 +77,9 @@ dkv_err local_signal(const struct local *l, unsigned i, int number)
 
 bool local_wait_down(const struct local *l, unsigned i, uint64_t ms)
 {
-    char path[PATH_MAX];
-    local_path(l, i, "data/LOCK", path);
     for (uint64_t waited = 0;; waited += LOCAL_POLL_MS) {
         pid_t pid = 0;
-        if (local_holder(l, i, &pid) == DKV_NOT_FOUND && !lockfile_signer_runs(path)) {
+        if (local_holder(l, i, &pid) == DKV_NOT_FOUND && !local_is_ending(l, i)) {
             return true;
         }
         if (waited >= ms) {

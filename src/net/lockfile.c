@@ -121,22 +121,16 @@ void lockfile_keep(const struct lockfile *l)
     ensure(fcntl(l->fd, F_SETFD, 0) == 0);
 }
 
-/* The process that the file names, if it runs and began when the file says. Else 0: it has ended, has not
- * signed yet, or lives in another process-id namespace. */
-static pid_t lockfile_signer(int fd)
+/* Does the file name this process, begun when /proc says it was? Else the holder has not signed yet, or lives
+ * in another process-id namespace. */
+static bool lockfile_is_signed_by(int fd, pid_t pid)
 {
     char text[64];
-    struct slice number;
-    uint64_t pid = 0;
-    uint64_t start = 0;
+    char want[64];
+    uint64_t start = process_look(pid).start_ticks;
+    snprintf(want, sizeof want, "%d %" PRIu64 "\n", (int)pid, start);
     lockfile_read(fd, text, sizeof text);
-    struct slice rest = slice_of(text, strcspn(text, "\n"));
-    slice_cut(&rest, ' ', &number);
-    if (text_parse_u64(number, &pid) != DKV_OK || pid > INT_MAX || text_parse_u64(rest, &start) != DKV_OK) {
-        return 0;
-    }
-    struct process p = process_look((pid_t)pid);
-    return p.runs && p.start_ticks == start ? (pid_t)pid : 0;
+    return start != 0 && strcmp(text, want) == 0;
 }
 
 dkv_err lockfile_holder(const char *path, pid_t *pid)
@@ -149,7 +143,7 @@ dkv_err lockfile_holder(const char *path, pid_t *pid)
     dkv_err err = fcntl(fd, F_GETLK, &whole) < 0 ? lockfile_error(path, errno) : DKV_OK;
     if (err == DKV_OK && whole.l_type == F_UNLCK) {
         err = DKV_NOT_FOUND;
-    } else if (err == DKV_OK && (whole.l_pid == 0 || lockfile_signer(fd) != whole.l_pid)) {
+    } else if (err == DKV_OK && !lockfile_is_signed_by(fd, whole.l_pid)) {
         err = DKV_LOCKED;
     }
     if (err == DKV_OK) {
@@ -159,13 +153,17 @@ dkv_err lockfile_holder(const char *path, pid_t *pid)
     return err;
 }
 
-bool lockfile_signer_runs(const char *path)
+bool lockfile_signer_is_ending(const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0) {
         return false;
     }
-    bool runs = lockfile_signer(fd) != 0;
+    char text[64];
+    uint64_t pid = 0;
+    lockfile_read(fd, text, sizeof text);
+    bool is_ending = text_parse_u64(slice_of(text, strcspn(text, " ")), &pid) == DKV_OK &&
+                     process_look((pid_t)pid).is_ending && lockfile_is_signed_by(fd, (pid_t)pid);
     close(fd);
-    return runs;
+    return is_ending;
 }

@@ -39,8 +39,8 @@ void lockfile_keep(const struct lockfile *l);
  * the file drops its lock. */
 dkv_err lockfile_holder(const char *path, pid_t *pid) MUST_CHECK;
 
-/* The process that took it last has not ended. One that is killed loses this lock first, and its ports later:
- * the more connections it had, the longer that takes. Not for the holder itself, either. */
-bool lockfile_signer_runs(const char *path);
+/* The kernel is taking apart the process that took it last. That loses this lock first, and its ports later:
+ * the more connections it had, the longer it takes. Not for the holder itself, either. */
+bool lockfile_signer_is_ending(const char *path);
 
 #endif

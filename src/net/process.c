@@ -13,8 +13,10 @@
 
 #define FIELD_STATE   3
 #define FIELD_PARENT  4
+#define FIELD_FLAGS   9
 #define FIELD_THREADS 20
 #define FIELD_START   22
+#define FLAG_EXITING  4u /* PF_EXITING of the kernel */
 
 const int process_end_signals[PROCESS_END_SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
 
@@ -41,15 +43,18 @@ struct process process_look(pid_t pid)
     stat[got < 0 ? 0 : got] = '\0';
     struct slice state = process_field(stat, FIELD_STATE);
     uint64_t parent = 0;
+    uint64_t flags = 0;
     uint64_t threads = 0;
     uint64_t start = 0;
     if (state.len != 1 || text_parse_u64(process_field(stat, FIELD_PARENT), &parent) != DKV_OK ||
+        text_parse_u64(process_field(stat, FIELD_FLAGS), &flags) != DKV_OK ||
         text_parse_u64(process_field(stat, FIELD_THREADS), &threads) != DKV_OK ||
         text_parse_u64(process_field(stat, FIELD_START), &start) != DKV_OK) {
         return (struct process){0};
     }
     struct process p = {.state = (char)state.data[0], .parent = (pid_t)parent, .start_ticks = start};
-    p.runs = (p.state != 'Z' && p.state != 'X') || threads > 1;
+    bool is_over = (p.state == 'Z' || p.state == 'X') && threads <= 1; /* the state is its first thread's */
+    p.is_ending = (flags & FLAG_EXITING) != 0 && !is_over;
     return p;
 }
 

@@ -16,7 +16,7 @@ struct process {
     char state; /* 'R', 'S', 'T', 'Z', ... */
     pid_t parent;
     uint64_t start_ticks; /* since boot */
-    bool runs;            /* some thread of it, so it may have descriptors; the state is that of the first */
+    bool is_ending;       /* the kernel is taking it apart, and it may still have descriptors */
 };
 
 /* All zeroes: there is none, or none that this user may see. */

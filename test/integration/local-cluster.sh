@@ -127,7 +127,7 @@ mkdir "$here/journal" # that makes no node of it
 expect 0 cluster down
 rm -rf "$here"
 
-say "a killed node closes thousands of connections before its ports: kill waits for that, and so does up"
+say "a killed node closes thousands of connections before its ports: kill, up and down wait for that"
 in_a_crowd() ( # COMMAND...
     ulimit -Sn 4096
     for ((i = 0; i < 4000; i++)); do
@@ -137,17 +137,20 @@ in_a_crowd() ( # COMMAND...
     quiet timeout 20 head -c 1 <&"$caller" || fail "the last of the crowd is not served"
     "$@"
 )
-kill_frees_ports() { expect 0 cluster kill n1 && port_is_free "$(http_port n1)"; }
-up_follows_kill() {
+frees_ports() { # COMMAND...
+    "$@"
+    port_is_free "$(http_port n1)" || fail "after $* the node still listens"
+}
+behind_kill() { # ARGS... of cluster
     read -r node _ <"$here/n1/data/LOCK"
     kill -KILL "$node"
-    expect 0 cluster up
+    expect 0 cluster "$@"
 }
 expect 0 cluster up -n 1 "${ports[@]}"
-in_a_crowd kill_frees_ports || fail "a killed node still listens"
+in_a_crowd frees_ports expect 0 cluster kill n1
 expect 0 cluster up
-in_a_crowd up_follows_kill
-expect 0 cluster down
+in_a_crowd behind_kill up
+in_a_crowd frees_ports behind_kill down
 rm -rf "$here"
 
 say "nodes whose directory is removed end, which makes room for others"

@@ -3,10 +3,14 @@
 
 #include "lib/asserts.h"
 #include "net/lockfile.h"
+#include "net/process.h"
 
 #include <fcntl.h>
+#include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -86,20 +90,44 @@ START_TEST(a_killed_process_leaves_no_lock_behind)
 }
 END_TEST
 
-START_TEST(who_signed_is_known_until_it_has_ended)
+static void *stay(void *nothing)
+{
+    pause();
+    return nothing;
+}
+
+/* It looks like one whose last thread is still closing its sockets. */
+static void sign_and_lose_first_thread(void)
 {
     struct lockfile l;
+    pthread_t other;
+    if (lockfile_take(&l, path) == DKV_OK && pthread_create(&other, NULL, stay, NULL) == 0) {
+        syscall(SYS_exit, 0);
+    }
+    _exit(1);
+}
+
+START_TEST(who_signed_is_ending_until_its_last_thread_has)
+{
     siginfo_t info;
-    ck_assert(!lockfile_signer_runs(path));
-    ck_assert_int_eq(lockfile_take(&l, path), DKV_OK);
-    lockfile_drop(&l);
-    ck_assert(lockfile_signer_runs(path));
+    ck_assert(!lockfile_signer_is_ending(path));
     struct child c = child_start();
-    ck_assert_int_eq(kill(c.pid, SIGKILL), 0);
-    ck_assert_int_eq(waitid(P_PID, (id_t)c.pid, &info, WEXITED | WNOWAIT), 0);
-    ck_assert(!lockfile_signer_runs(path)); /* a zombie */
+    ck_assert(!lockfile_signer_is_ending(path));
     child_kill(&c);
-    ck_assert(!lockfile_signer_runs(path));
+    pid_t pid = fork();
+    ck_assert_int_ge(pid, 0);
+    if (pid == 0) {
+        sign_and_lose_first_thread();
+    }
+    while (process_look(pid).state != 'Z') {
+        sched_yield();
+    }
+    bool was_ending = lockfile_signer_is_ending(path);
+    ck_assert_int_eq(kill(pid, SIGKILL), 0);
+    ck_assert_int_eq(waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT), 0);
+    ck_assert(was_ending);
+    ck_assert(!lockfile_signer_is_ending(path)); /* a zombie */
+    ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
 }
 END_TEST
 
@@ -180,7 +208,7 @@ Suite *lockfile_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, a_second_process_is_refused_and_told_who_has_it);
     tcase_add_test(t, a_killed_process_leaves_no_lock_behind);
-    tcase_add_test(t, who_signed_is_known_until_it_has_ended);
+    tcase_add_test(t, who_signed_is_ending_until_its_last_thread_has);
     tcase_add_test(t, a_directory_that_cannot_be_locked_is_not_said_to_be);
     tcase_add_test(t, a_dropped_lock_can_be_taken);
     tcase_add_test(t, who_only_reads_is_refused_while_it_is_taken);
