@@ -270,8 +270,9 @@ static bool chaos_ask_status(const struct chaos *c, struct status_view *s, struc
 }
 
 /* For every shard to take writes. Not in vain if a node fails meanwhile. */
-static bool course_waits_in_vain(struct course *o, uint64_t until_us)
+static bool course_waits_in_vain(struct course *o, uint64_t us)
 {
+    uint64_t until_us = session_now_us() + us;
     while (!load_is_alive(o->chaos->load) && o->chaos->nodes.lost.len == 0) {
         if (session_now_us() >= until_us) {
             return true;
@@ -288,9 +289,9 @@ static bool course_heal_all(struct course *o)
     struct chaos *c = o->chaos;
     uint64_t begin = session_now_us();
     load_doubt(c->load);
-    if (course_waits_in_vain(o, begin + CHAOS_SILENT_US)) {
+    if (course_waits_in_vain(o, CHAOS_SILENT_US)) {
         out_note(c->ctl, "chaos: waits up to %u s for every shard to take writes", CHAOS_ALIVE_US / 1000000);
-        c->stuck = course_waits_in_vain(o, begin + CHAOS_ALIVE_US);
+        c->stuck = course_waits_in_vain(o, CHAOS_ALIVE_US - CHAOS_SILENT_US);
     }
     chaos_close_event(c); /* the time until now is the last fault's */
     bool is_alive = load_is_alive(c->load);
