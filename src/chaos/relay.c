@@ -222,10 +222,12 @@ static int route_call(const struct route *route)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(route->target)};
     int size = RECEIVE_BYTES;
+    int yes = 1;
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd >= 0) {
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes); /* as in client/uv_socket.c */
     }
     if (fd >= 0 && connect(fd, (const struct sockaddr *)&to, sizeof to) != 0) {
         close(fd);
