@@ -18,24 +18,28 @@ for key in a b c; do
 done
 expect 0 ctl health
 
-say "a snapshot fails by an error of sync_file_range(), but not by the lack of it"
-disk_inject n1 sync_file_range error=EIO
-expect 0 ctl snapshot
-expect_logged n1 'event=disk_failed call=append'
-disk_let_go
+say "a snapshot does without sync_file_range(), but fails by an error of it"
 disk_inject n1 sync_file_range error=ENOSYS
 expect 0 ctl snapshot
 expect_logged n1 'event=snapshot_taken shard=1 '
 disk_let_go
+expect_out OK ctl put news "for another snapshot"
+disk_inject n1 sync_file_range error=EIO
+expect 0 ctl snapshot
+expect_logged n1 'event=disk_failed call=append'
+disk_let_go
 
 say "without /proc no cluster is started that could not be stopped, and lock says what it lacks"
-without_proc() { # ARGS... of a dkvctl without sanitizers, which need /proc
-    unshare --mount sh -c 'mount -t tmpfs none /proc && exec "$@"' - "${DKV_TEST_LOOK:-$BIN/dkvctl}" -e "$ENDPOINTS" "$@"
-}
-DKVD=$BIN/dkvd expect 1 without_proc cluster up --dir "$DIR/local"
-[[ $ERR == *'/proc is missing'* ]] || fail "up says: $ERR"
-expect 127 without_proc lock any -- true
-[[ $ERR == *'/proc/self/exe cannot be run'* ]] || fail "lock says: $ERR"
+plain=${DKV_TEST_LOOK:-$BIN/dkvctl}
+without_proc() { unshare --mount sh -c 'mount -t tmpfs none /proc && exec "$@"' - "$plain" -e "$ENDPOINTS" "$@"; }
+if grep -q '__[at]san_init' "$plain"; then
+    say "NOT SHOWN: sanitizers need /proc"
+else
+    DKVD=$BIN/dkvd expect 1 without_proc cluster up --dir "$DIR/local"
+    [[ $ERR == *'/proc is missing'* ]] || fail "up says: $ERR"
+    expect 127 without_proc lock any -- true
+    [[ $ERR == *'/proc/self/exe cannot be run'* ]] || fail "lock says: $ERR"
+fi
 node_stop n1
 
 say "a caller that was given the port of a node that is down does not keep it from listening there"
