@@ -8,7 +8,7 @@ NODES=1
 REPLICAS=1
 SHARDS=2
 cluster_init "$@"
-if grep -q '__[at]san_init' "$BIN/dkvctl"; then
+if has_sanitizers "$BIN/dkvctl"; then
     say "NOT SHOWN: needs a build without sanitizers" && exit 77
 fi
 cluster_start
@@ -106,7 +106,7 @@ starved_or_served() { [[ -e $DIR/starved ]] || { serves status && serves 'scan?l
 for ((n = 1; ; n++)); do
     rm -f "$DIR/starved" "$DIR/n1.log"
     STARVE_AT=$n DKVD=$DIR/dkvd node_start n1
-    wait_until 20 "the node to answer" starved_or_served
+    (wait_until 20 "the node to answer" starved_or_served) || fail "allocation $n: $(tail -n 5 "$DIR/n1.log")"
     [[ -e $DIR/starved ]] || break
     node_wait n1 10
     [[ $EXIT_CODE == 134 ]] || fail "allocation $n: exit code $EXIT_CODE"

@@ -32,7 +32,7 @@ disk_let_go
 say "without /proc no cluster is started that could not be stopped, and lock says what it lacks"
 plain=${DKV_TEST_LOOK:-$BIN/dkvctl}
 without_proc() { unshare --mount sh -c 'mount -t tmpfs none /proc && exec "$@"' - "$plain" -e "$ENDPOINTS" "$@"; }
-if grep -q '__[at]san_init' "$plain"; then
+if has_sanitizers "$plain"; then
     say "NOT SHOWN: sanitizers need /proc"
 else
     DKVD=$BIN/dkvd expect 1 without_proc cluster up --dir "$DIR/local"
@@ -48,11 +48,11 @@ cluster_plan
 rm -r "$DIR"/n1/*
 range=/proc/sys/net/ipv4/ip_local_port_range # of this test's own network
 usual=$(<$range)
-calls_n1_from() { [[ -n $(ss -Htn state established "sport = :$1 and dport = :$2") ]]; } # PORT TO
+is_connected() { [[ -n $(ss -Htn state established "sport = :$1 and dport = :$2") ]]; } # PORT TO
 gets_port() { # PORT TO COMMAND...
     echo "$1 $1" >$range
     "${@:3}"
-    wait_until 20 "a caller to get port $1" calls_n1_from "$1" "$2"
+    wait_until 20 "a caller to get port $1" is_connected "$1" "$2"
     echo "$usual" >$range
 }
 watch_n1() {

@@ -206,6 +206,8 @@ ends_at_sigterm() { # PID WHAT [EXIT-CODES], as 143|6; else it is to end by the 
     [[ $code =~ ^(${3:-143})$ ]] || fail "$2 left with $code"
 }
 
+has_sanitizers() { grep -q '__[at]san_init' "$1"; } # PROGRAM
+
 fills_up() { # PIPE: it is given more, and is full
     [[ $(LC_ALL=C dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock 2>&1) == *'temporarily unavailable'* ]]
 }
