@@ -62,10 +62,7 @@ DKVD=$DIR/never "$BIN/dkvctl" chaos run --seconds 600 --seed 11 --out "$DIR/out"
 run=$!
 OTHERS+=("$run")
 wait_until 60 "the last node to begin" test -s "$DIR/out/11/n3/LOCK"
-kill -TERM "$run"
-code=0
-wait "$run" || code=$?
-[[ $code == 143 ]] || fail "exit code $code: $(<"$DIR/early")"
+ends_at_sigterm "$run" "a run whose cluster starts"
 wait_until 10 "its nodes to end" all_are_down 11
 
 say "a run that did not get on has no faults after its time"
@@ -110,6 +107,7 @@ wait_until 60 "the load to begin" test -s "$DIR/out/12/history.jsonl"
 echo 'pause all' >&"$told"
 node_signal STOP n1
 printf 'heal\nend\n' >&"$told"
+expect 5 ctl -t 2s put two seconds # nothing can be written
 wait_until 20 "it to say what it waits for" grep -q 'waits up to 30 s for every shard to take writes' "$DIR/gap"
 node_signal CONT n1
 wait_until 20 "the gap to be told" grep -q 'without a write' "$DIR/gap"
