@@ -20,7 +20,6 @@
 #define CLUSTER_DIR       "./dkv-local"
 #define CLUSTER_UP_MS     30000u
 #define CLUSTER_DOWN_MS   10000u
-#define CLUSTER_KILL_MS   5000u
 #define CLUSTER_FAIL_MS   1000u /* for the other nodes to fail as one did */
 #define CLUSTER_END_MS    1000u /* for a process to be gone after SIGKILL */
 #define CLUSTER_POLL_MS   50u
@@ -585,7 +584,7 @@ static int down_node(const struct ctl *ctl, const struct local *l, unsigned i)
     }
     out_note(ctl, "n%u did not stop within %u s, killing it", i, CLUSTER_DOWN_MS / 1000);
     dkv_err err = local_signal(l, i, SIGKILL);
-    if ((err == DKV_OK || err == DKV_NOT_FOUND) && local_wait_down(l, i, CLUSTER_KILL_MS)) {
+    if ((err == DKV_OK || err == DKV_NOT_FOUND) && local_wait_down(l, i, LOCAL_END_MS)) {
         return 0;
     }
     out_error("cluster down: n%u cannot be stopped", i);
@@ -671,7 +670,7 @@ static int cluster_signal(struct ctl *ctl, int argc, char **argv, int number)
         code = 1;
     } else if (err != DKV_OK) {
         out_error("%s: n%u cannot be signalled: %s", ctl->command->name, i, err_text(err));
-    } else if (number == SIGKILL && !local_wait_down(&l, i, CLUSTER_KILL_MS)) {
+    } else if (number == SIGKILL && !local_wait_down(&l, i, LOCAL_END_MS)) {
         out_error("%s: n%u does not go away", ctl->command->name, i);
         code = 1;
     }

@@ -23,6 +23,7 @@
 #include <sys/types.h>
 
 #define LOCAL_FLAGS_MAX 64
+#define LOCAL_END_MS    5000u /* for the kernel to take a process apart */
 #define LOCAL_HTTP_PORT 8000u /* also of a cluster whose settings do not name one yet */
 
 struct local {

@@ -19,7 +19,6 @@
 
 #define LOCAL_OWN_FLAGS 16 /* words that every node gets */
 #define LOCAL_POLL_MS   20u
-#define LOCAL_END_MS    5000u /* for the kernel to take a process apart */
 
 void local_sleep_ms(unsigned ms)
 {
@@ -59,10 +58,11 @@ static bool local_is_ending(const struct local *l, unsigned i)
 enum local_state local_state(const struct local *l, unsigned i, pid_t *pid)
 {
     dkv_err err = local_holder(l, i, pid);
-    if (local_is_ending(l, i) && local_wait_down(l, i, LOCAL_END_MS)) {
+    bool has_ended = local_is_ending(l, i) && local_wait_down(l, i, LOCAL_END_MS);
+    if (has_ended || err != DKV_OK) {
         return LOCAL_DOWN;
     }
-    return err != DKV_OK ? LOCAL_DOWN : process_look(*pid).state == 'T' ? LOCAL_PAUSED : LOCAL_UP;
+    return process_look(*pid).state == 'T' ? LOCAL_PAUSED : LOCAL_UP;
 }
 
 dkv_err local_signal(const struct local *l, unsigned i, int number)
