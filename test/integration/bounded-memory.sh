@@ -4,13 +4,13 @@
 # bytes and items on both ports, and over HTTP the same. What a sanitizer keeps for itself would hide what the node keeps,
 # so this takes the plain build if it is given the other.
 here=$(dirname "$0")
+source "$here/../lib/cluster.sh"
+source "$here/../lib/bytes.sh"
 bin=${1:-${BIN:-$here/../../build}}
-if grep -q __asan_init "$bin/dkvd"; then
+if has_sanitizers "$bin/dkvd"; then
     bin=$here/../../build
     [[ -x $bin/dkvd && -x $bin/abuse ]] || { echo "  skipped: needs a build without sanitizers" && exit 77; }
 fi
-source "$here/../lib/cluster.sh"
-source "$here/../lib/bytes.sh"
 NODES=1 REPLICAS=1 SHARDS=4
 NODE_FLAGS=(--max-memory 512M) # so all connections may take 64 MiB
 cluster_init "$bin"

@@ -8,7 +8,7 @@ cluster_start
 
 # 100 starts with sanitizers take long, and some of them with all of dkvd follow anyway.
 plain=$BIN
-if grep -q __asan_init "$BIN/flips" && [[ -x $(dirname "$0")/../../build/flips ]]; then
+if has_sanitizers "$BIN/flips" && [[ -x $(dirname "$0")/../../build/flips ]]; then
     plain=$(dirname "$0")/../../build
 fi
 flips=100

@@ -13,7 +13,7 @@ value=2048
 seconds=2
 slow=n3
 plain=1
-! grep -q __asan_init "$BIN/dkvd" || plain=0
+! has_sanitizers "$BIN/dkvd" || plain=0
 
 relay_start "$slow"
 cluster_start
