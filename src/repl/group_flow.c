@@ -167,6 +167,18 @@ static bool flow_rewind(struct group *g, struct peer *p, const struct message *m
     return !again;
 }
 
+/* What a peer has on its way to the disk it acknowledges later, and the library may have gone back for it
+ * meanwhile. If those entries are stripped they never go, and neither would any behind them. */
+static void flow_skip_acknowledged(const struct group *g, struct peer *p)
+{
+    uint64_t match;
+    if (p->sent < g->log.stripped && core_match(g->core, p->id, &match) && match > p->sent) {
+        p->sent = match;
+        p->sent_term = group_term_at(g, match);
+        p->want = p->want > match ? p->want : match;
+    }
+}
+
 /* How far a peer may be sent the log that does not answer, or answers again and again that something is
  * missing: one entry beyond what it has, or is thought to have. */
 static uint64_t flow_probe(const struct group *g, const struct peer *p)
@@ -202,6 +214,7 @@ bool group_flow_append(struct group *g, struct message *m)
     if (!flow_counts(g, p)) {
         return true; /* a heartbeat */
     }
+    flow_skip_acknowledged(g, p);
     end = trusted || end < flow_probe(g, p) ? end : flow_probe(g, p);
     p->want = end > p->want ? end : p->want;
     if (flow_goes_later(g, p, m)) {

@@ -103,6 +103,31 @@ START_TEST(what_was_stripped_reaches_a_member_as_a_snapshot)
 }
 END_TEST
 
+/* Its first answers to the new leader tell only what was on its disk then, and refuse that one's entry. */
+START_TEST(a_member_that_was_still_storing_what_is_stripped_needs_no_snapshot)
+{
+    struct cluster *c = cluster_new(3);
+    uint64_t leader = cluster_elect(c);
+    uint64_t slow = follower_of(leader);
+    uint64_t heir = 6 - leader - slow;
+    c->nodes[slow].slow = true;
+    ck_assert_int_eq(cluster_propose(c, leader, "meanwhile", 50), DKV_OK);
+    cluster_run(c, 200);
+    c->nodes[slow].crowded = true;
+    group_strip(c->nodes[heir].group, 10);
+    ck_assert_int_eq(group_transfer(c->nodes[leader].group, c->now, heir), DKV_OK);
+    cluster_drain(c, leader);
+    cluster_run(c, 200);
+    ck_assert_uint_eq(cluster_elect(c), heir);
+    c->nodes[slow].slow = false;
+    c->nodes[slow].crowded = false;
+    cluster_run(c, 500);
+    ck_assert(!group_lacks(c->nodes[heir].group));
+    check_alike(c, slow, heir);
+    cluster_free(c);
+}
+END_TEST
+
 /* The member could not go on from there. */
 START_TEST(a_snapshot_behind_which_entries_were_stripped_is_not_offered_but_a_newer_one)
 {
@@ -596,6 +621,7 @@ Suite *group_snapshot_suite(void)
     tcase_set_timeout(t, 30);
     tcase_add_test(t, a_member_left_behind_by_the_log_catches_up_with_a_snapshot);
     tcase_add_test(t, what_was_stripped_reaches_a_member_as_a_snapshot);
+    tcase_add_test(t, a_member_that_was_still_storing_what_is_stripped_needs_no_snapshot);
     tcase_add_test(t, a_snapshot_behind_which_entries_were_stripped_is_not_offered_but_a_newer_one);
     tcase_add_test(t, the_file_that_is_offered_is_the_one_installed_or_written_once_more);
     tcase_add_test(t, a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot);
