@@ -159,7 +159,8 @@
 #define SNAPSHOT_PIECE_BYTES        (512u << 10) /* of one answer to a follower that fetches */
 #define SNAPSHOT_FETCH_BYTES_PER_MS (64u << 10)  /* fetched no faster: other groups go on */
 #define SNAPSHOT_FETCH_RETRY_MS     1000u        /* a question without an answer is asked again */
-#define SNAPSHOT_FETCH_STALL_MS     30000u       /* one without progress gives its place to another's offer */
+#define SNAPSHOT_FETCH_STALL_MS     30000u       /* one without progress is given up; */
+#define SNAPSHOT_FETCH_AWAY_MS      2000u        /* for another's offer, if its node is out of reach */
 #define SNAPSHOT_SERVE_IDLE_MS      30000u /* a file nobody asked for is closed, and may be replaced, after */
 #define SNAPSHOT_SERVED_MAX         8u     /* files being fetched from a node at once, */
 #define SNAPSHOT_READ_MAX           4u     /* and of these by clients */

@@ -7,13 +7,13 @@
 static void detour_on_answer(struct router_call *call, const struct reply *reply)
 {
     struct router *r = call->router;
-    r->detours[call->request.shard].asking--;
     r->changed = r->changed || reply->err == DKV_OK; /* detour_heard() was told through whom */
     mem_free(call);
 }
 
 /* All at once, for one that cannot be reached either is silent; and each once, for mostly there is no leader,
- * and a new one will be heard of here. */
+ * and a new one will be heard of here. They have time for two long links, and the next do not wait for
+ * them. */
 static void detour_ask(struct router *r, uint32_t shard)
 {
     const struct map_shard *s = map_shard(node_map(r->config.node), shard);
@@ -23,8 +23,7 @@ static void detour_ask(struct router *r, uint32_t shard)
         if (call != NULL) {
             call->cb = detour_on_answer;
             call->request = (struct request){
-                .op = OP_READ_INDEX, .shard = shard, .timeout_ms = (uint32_t)(r->config.election_ms / 4)};
-            r->detours[shard].asking++;
+                .op = OP_READ_INDEX, .shard = shard, .timeout_ms = (uint32_t)r->config.election_ms};
             router_submit(r, call);
             call->attempts = i;
             call->patience_ms = 0;
@@ -47,11 +46,11 @@ uint32_t detour_find(struct router_call *call)
     if (detour_is_probe(call)) {
         return router_replica_from(r, call->shard, call->attempts);
     }
-    if (router_now(r) < d->until_ms && peers_up(node_peers(r->config.node), d->node)) {
+    if (router_now(r) < d->until_ms && node_is_up(r->config.node, d->node)) {
         return d->node;
     }
-    if (d->asking == 0 && router_now(r) >= d->ask_ms) {
-        d->ask_ms = router_now(r) + r->config.election_ms / 8;
+    if (router_now(r) >= d->ask_ms) {
+        d->ask_ms = router_now(r) + r->config.election_ms / 4;
         detour_ask(r, call->shard);
     }
     return 0;
@@ -74,7 +73,7 @@ void detour_heard(struct router_call *call, const struct reply *reply)
     if (led_there && (d->node == call->forward.node || now >= d->until_ms)) {
         d->node = call->forward.node;
         d->until_ms = now + r->config.election_ms / 2;
-    } else if (!led_there && d->node == call->forward.node) {
+    } else if (!led_there && d->node == call->forward.node && !detour_is_probe(call)) {
         d->until_ms = 0;
     }
 }

@@ -24,12 +24,11 @@ struct router_call;
 struct detour {
     uint32_t node;     /* through which it was reached last, */
     uint64_t until_ms; /* and how long that counts */
-    uint32_t asking;   /* questions on their way, */
-    uint64_t ask_ms;   /* and when the next may be asked */
+    uint64_t ask_ms;   /* when the next questions may be asked */
 };
 
-/* Is it one of the questions that look for a way? They have little time and go to all replicas, so that one
- * fails says nothing against its node. */
+/* Is it one of the questions that look for a way? They go to all replicas, mostly while there is no leader,
+ * so that one fails says nothing against its node. */
 bool detour_is_probe(const struct router_call *call);
 
 /* No direct way leads from here to the leader: the node to send the call to; 0: none is known yet. */

@@ -100,8 +100,7 @@ static void reads_on_forwarded(struct forward *f, const struct reply *reply)
     struct router_call *call = CONTAINER(f, struct router_call, forward);
     struct node *n = call->router->config.node;
     uint32_t leader = node_leader(n, call->shard);
-    bool moved =
-        leader != 0 && leader != f->node && (leader == node_self(n) || peers_up(node_peers(n), leader));
+    bool moved = leader != 0 && leader != f->node && node_is_up(n, leader);
     if (reply->node.len == 0 && reads_want_now(call) && moved) {
         reads_give_up(call); /* who was asked as the leader may be frozen: the replica here can confirm now */
     } else if (reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER) {

@@ -244,7 +244,7 @@ uint32_t router_replica_from(const struct router *r, uint32_t shard, uint32_t fi
     const struct map_shard *s = map_shard(node_map(n), shard);
     for (uint32_t i = 0; s != NULL && i < s->replica_count; i++) {
         uint32_t node = s->replicas[(first + i) % s->replica_count].node;
-        if (node != node_self(n) && peers_up(node_peers(n), node)) {
+        if (node != node_self(n) && node_is_up(n, node)) {
             return node;
         }
     }
@@ -288,10 +288,12 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
         detour_heard(call, reply);
     }
     bool failed = reply->node.len == 0 || reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER;
-    if (failed && !reply->busy && !detour_is_probe(call)) {
+    bool counts = failed && !detour_is_probe(call);
+    if (counts && !reply->busy) {
         router_note_failure(r, call->shard, f->node);
     }
-    if (reply->node.len == 0 && now >= call->stage_ms + deadline_earlier(r->config.election_ms, SILENCE_MS)) {
+    if (counts && reply->node.len == 0 &&
+        now >= call->stage_ms + deadline_earlier(r->config.election_ms, SILENCE_MS)) {
         router_note_silence(r, f->node, now);
     }
     bool is_verdict = reply->node.len > 0 && op_is_for_leader(call->request.op);
@@ -333,7 +335,7 @@ uint32_t router_leader_elsewhere(const struct router_call *call)
 {
     struct node *n = call->router->config.node;
     uint32_t leader = node_leader(n, call->shard);
-    return leader != 0 && leader != node_self(n) && peers_up(node_peers(n), leader) ? leader : 0;
+    return leader != 0 && leader != node_self(n) && node_is_up(n, leader) ? leader : 0;
 }
 
 /* Until when to wait for the other node's answer: it may be frozen, its connections standing. By then the
@@ -380,7 +382,7 @@ bool router_ask_another(struct router_call *call, unsigned nth, forward_cb cb)
     uint32_t to = leader;
     for (uint32_t i = 0; i < shard->replica_count && counted < nth; i++) {
         uint32_t node = shard->replicas[i].node;
-        if (node != node_self(n) && node != leader && peers_up(node_peers(n), node)) {
+        if (node != node_self(n) && node != leader && node_is_up(n, node)) {
             counted++;
             to = node;
         }

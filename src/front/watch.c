@@ -8,7 +8,8 @@
  * What can go wrong: (1) nobody confirms in time: DKV_UNAVAILABLE; (2, 3) the ring lost some of what was
  * asked for, or no log has that place: DKV_COMPACTED, with a cursor behind it; (3) a replica goes or a node
  * cannot be reached: that shard is tried again, here or elsewhere, every now and then, while the others go
- * on; at the end of the time a watch that heard nothing of a shard, or of its leader, is DKV_UNAVAILABLE. */
+ * on; at the end of the time a watch that heard nothing of a shard, or only from a replica that is left
+ * behind, is DKV_UNAVAILABLE. */
 #include "front/watch.h"
 
 #include "base/deadline.h"
@@ -62,9 +63,18 @@ static void watch_move_behind(struct watch_part *part, uint64_t index)
     }
 }
 
-static bool watch_is_unled(const struct watch_part *part)
+static bool watch_is_behind(const struct watch_part *part)
 {
-    return node_leader(router_node(part->watch->call->router), part->shard) == 0;
+    return node_is_left_behind(router_node(part->watch->call->router), part->shard);
+}
+
+/* The replica here had nothing to tell. Of one that is left behind that says nothing: another may know
+ * more. */
+static void watch_note_silence(struct watch_part *part)
+{
+    if (part->behind && watch_is_behind(part)) {
+        part->err = DKV_UNAVAILABLE;
+    }
 }
 
 /* What was on its way for part is no longer: for nobody, or for the next watch. */
@@ -88,8 +98,8 @@ static void watch_let_go(struct watch *w)
     for (uint32_t i = 0; i < w->part_count; i++) {
         struct watch_part *part = &w->parts[i];
         ensure(part->state != PART_STARTING);
-        if (part->state == PART_WAITING && part->unled && watch_is_unled(part)) {
-            part->err = DKV_UNAVAILABLE; /* this node may be cut off, and another one know more */
+        if (part->state == PART_WAITING || part->state == PART_CHECKING) {
+            watch_note_silence(part);
         }
         watch_release(part);
         if (part->placed) {
@@ -281,7 +291,7 @@ static void watch_on_event(struct replica_watch *wait, dkv_err err);
 static void watch_wait_here(struct watch_part *part, struct replica *replica)
 {
     const struct request *q = &part->watch->call->request;
-    part->unled = watch_is_unled(part);
+    part->behind = watch_is_behind(part);
     part->wait = (struct replica_watch){.key = q->key, .by_prefix = q->by_prefix, .cb = watch_on_event};
     if (replica_watch(replica, &part->wait) == DKV_OK) {
         part->state = PART_WAITING;
@@ -321,6 +331,7 @@ static void watch_on_checked(struct replica_read *read, dkv_err err)
     struct replica *replica = watch_replica(part);
     part->state = PART_IDLE;
     if (err != DKV_OK || replica == NULL) {
+        watch_note_silence(part);
         return; /* the next look tries again */
     }
     if (watch_is_beyond(part, replica)) {
@@ -343,6 +354,7 @@ static void watch_check_place(struct watch_part *part, struct replica *replica)
             .deadline_ms = deadline_earlier(part->watch->answer_ms, router_now(r) + r->config.election_ms),
             .cb = watch_on_checked};
         part->state = PART_CHECKING;
+        part->behind = watch_is_behind(part);
         part->check = check;
         replica_read(replica, &check->read);
     }

@@ -29,7 +29,7 @@ struct watch_part {
     uint32_t shard;
     enum watch_part_state state;
     bool placed; /* else it starts now */
-    bool unled;  /* when it began to wait no leader was known */
+    bool behind; /* the replica here was left behind when it began to wait for that, or to check */
     struct token_place place;
     dkv_err err; /* why nothing was heard of it; DKV_OK: it was */
     bool asked;  /* another node was, in this watch */

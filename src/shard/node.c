@@ -60,6 +60,22 @@ void node_count_move(struct node *n, uint32_t shard, size_t bytes)
 
 /* ---- frames ------------------------------------------------------------------------------------------- */
 
+/* A leader has told the replica that so much is committed. */
+static void node_note_commit(const struct node *n, struct seat *seat, uint64_t commit)
+{
+    const struct group_status *s = replica_status(seat->replica);
+    if (commit <= s->applied) {
+        return;
+    }
+    if (s->paused && commit > seat->owed) {
+        seat->owed = commit;
+    }
+    if (s->applied >= seat->awaited) {
+        seat->awaited = s->applied + 1;
+        seat->awaited_ms = node_now(n);
+    }
+}
+
 /* Hand a Raft message to its replica, if the sender's replica really is on that node. */
 static void node_on_raft(struct node *n, uint32_t from, struct slice body)
 {
@@ -90,9 +106,7 @@ static void node_on_raft(struct node *n, uint32_t from, struct slice body)
         uint64_t commit = m.kind == MESSAGE_APPEND ? m.append.commit : 0; /* what is refused says less */
         node_disk_admit(n, seat->replica, &m);
         replica_receive(seat->replica, node_now(n), &m);
-        if (commit > seat->owed && replica_status(seat->replica)->paused) {
-            seat->owed = commit;
-        }
+        node_note_commit(n, seat, commit);
         if (group_has_forgotten(replica_group(seat->replica), sender)) {
             node_disown(n, from);
         }
@@ -578,6 +592,17 @@ struct replica *node_reader(struct node *n, uint32_t shard)
 {
     struct replica *r = node_replica(n, shard);
     return r == NULL || node_seat(n, shard)->moves_in || replica_in_doubt(r) ? NULL : r;
+}
+
+bool node_is_left_behind(const struct node *n, uint32_t shard)
+{
+    const struct seat *seat = node_seat(n, shard);
+    if (seat == NULL || seat->replica == NULL) {
+        return false;
+    }
+    const struct group_status *s = replica_status(seat->replica);
+    return s->leader == 0 ||
+           (s->applied < seat->awaited && node_now(n) >= seat->awaited_ms + n->config.election_ms);
 }
 
 uint32_t node_leader(const struct node *n, uint32_t shard)

@@ -228,6 +228,9 @@ enum disk_health { DISK_WELL, DISK_FULL, DISK_SLOW };
 const char *disk_health_name(enum disk_health health);            /* "well", "full", "slow" */
 bool disk_health_named(struct slice name, enum disk_health *out); /* false: none is called so */
 enum disk_health node_disk_health(const struct node *n);
+
+/* The write under way is slow, and may never end. */
+bool node_disk_is_held_up(const struct node *n);
 void node_explain_disk(const struct node *n, struct buf *out);
 void node_explain_snapshots(const struct node *n, struct buf *out); /* as snapshots_explain() */
 
@@ -256,10 +259,17 @@ struct replica *node_reader(struct node *n, uint32_t shard);
 bool node_flip_bit(struct node *n, struct slice key);
 #endif
 
+/* The shard may go on without the replica here, if there is one: it knows of no leader, or has for an
+ * election timeout not applied the next entry though that is committed, as with a full disk. */
+bool node_is_left_behind(const struct node *n, uint32_t shard);
+
 /* The node that leads a shard as far as this one knows; 0: unknown. A hint (from a NOT_LEADER reply) counts
  * for shards without a replica here. */
 uint32_t node_leader(const struct node *n, uint32_t shard);
 void node_hint(struct node *n, uint32_t shard, uint32_t leader);
+
+/* It is this node, or can be reached and is who it should be: not a new directory that waits to vote. */
+bool node_is_up(const struct node *n, uint32_t node);
 
 /* Pass a request on (see forward_send) and answer one that was passed on to us. DKV_UNAVAILABLE also while
  * this node or the other one does not vote yet. */

@@ -22,7 +22,7 @@ static uint64_t disk_limit(const struct node *n)
 /* ---- what others say ---------------------------------------------------------------------------------- */
 
 /* False: the answer makes no sense. Of an older version that says nothing of its disk: it is well. */
-static bool disk_read_health(struct slice body, enum disk_health *health)
+static bool disk_read_health(struct slice body, enum disk_health *health, bool *is_held_up)
 {
     struct pack_doc *doc = pack_doc_new();
     const struct pack_value *root = NULL;
@@ -32,6 +32,9 @@ static bool disk_read_health(struct slice body, enum disk_health *health)
     if (read && pack_get_bytes(pack_find(root, "disk"), &word) && !disk_health_named(word, health)) {
         *health = DISK_SLOW; /* a complaint of a newer version: not well, and not known to be full */
     }
+    if (!read || !pack_get_bool(pack_find(root, "held_up"), is_held_up)) {
+        *is_held_up = false;
+    }
     pack_doc_free(doc);
     return read;
 }
@@ -40,9 +43,11 @@ static void disk_on_health(struct forward *f, const struct reply *reply)
 {
     struct disk_peer *p = CONTAINER(f, struct disk_peer, ask);
     enum disk_health health = DISK_WELL;
-    bool answered = reply->err == DKV_OK && disk_read_health(reply->value, &health);
+    bool is_held_up = false;
+    bool answered = reply->err == DKV_OK && disk_read_health(reply->value, &health, &is_held_up);
     p->asked = false;
     p->well = answered && health == DISK_WELL;
+    p->stores = answered && health != DISK_FULL && !is_held_up;
     p->heard_ms = node_now(p->node);
     if (answered) {
         p->node->health.full_peers -= p->full;
@@ -99,6 +104,16 @@ static bool node_disk_is_well_at(struct node *n, uint32_t id, uint64_t now_ms)
     return n->health.peers[id].well && disk_has_heard(n, id, now_ms) && node_is_up(n, id);
 }
 
+/* It has said lately that its disk stores, however slowly; and so late in the write under way here that a
+ * stall of both would have shown. */
+static bool disk_stores_at(const struct node *n, uint32_t id, uint64_t now_ms)
+{
+    const struct disk_peer *p = &n->health.peers[id];
+    bool is_early =
+        node_disk_is_held_up(n) && p->heard_ms + node_disk_waited_ms(n) < now_ms + n->config.election_ms;
+    return p->stores && !is_early && disk_has_heard(n, id, now_ms) && node_is_up(n, id);
+}
+
 struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms)
 {
     uint64_t ids[REPLICAS_MAX];
@@ -108,6 +123,7 @@ struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uin
         if (r != NULL && r->node != n->config.self) {
             bool well = node_disk_is_well_at(n, r->node, now_ms);
             out.well += well;
+            out.storing += disk_stores_at(n, r->node, now_ms);
             out.ill += !well && disk_has_heard(n, r->node, now_ms);
         }
     }
@@ -260,6 +276,11 @@ uint64_t node_disk_waited_ms(const struct node *n)
     return n->health.pace.taken_ms;
 }
 
+bool node_disk_is_held_up(const struct node *n)
+{
+    return node_disk_waited_ms(n) > disk_limit(n);
+}
+
 /* Puts that were under way may take far more than half of the floor. Deletes are the only way out then, so
  * they are refused only for what the journal has taken since. */
 bool node_refuses_writes(const struct node *n, bool adding)
@@ -308,31 +329,21 @@ void node_explain_disk(const struct node *n, struct buf *out)
 
 /* ---- handing over ------------------------------------------------------------------------------------- */
 
-/* Have a majority of its voters well disks, this one not counted? Else every write waits for this slow one
- * whoever leads, and so does the election of another leader. */
-static bool disk_is_spared(struct node *n, const struct seat *seat, uint64_t now_ms)
-{
-    struct disk_voters voters = node_disk_voters(n, seat, now_ms);
-    return voters.well > voters.all / 2;
-}
-
-/* The replica to hand this leadership to; 0: none. Not the first that would do for every shard: they spread.
- */
-static uint64_t disk_heir(struct node *n, const struct seat *seat, uint64_t now_ms)
+/* A voter that is close behind, and whose disk is well, or else stores at least; 0: none. Not the first that
+ * would do for every shard: they spread. */
+static uint64_t disk_find_heir(struct node *n, const struct seat *seat, bool must_be_well, uint64_t now_ms)
 {
     const struct map_shard *shard = map_shard(node_map(n), seat->shard);
-    struct group *group = replica_group(seat->replica);
     struct members members = {.n = 0};
     uint64_t index = 0;
-    if (!group_members(group, &members, &index) ||
-        (n->health.health == DISK_SLOW && !disk_is_spared(n, seat, now_ms))) {
+    if (!group_members(replica_group(seat->replica), &members, &index)) {
         return 0;
     }
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct map_replica *r = &shard->replicas[(i + seat->shard) % shard->replica_count];
         const struct member *m = members_find(&members, r->id);
         if (m != NULL && m->role == MEMBER_VOTER && r->node != n->config.self &&
-            node_disk_is_well_at(n, r->node, now_ms) &&
+            (must_be_well ? node_disk_is_well_at(n, r->node, now_ms) : disk_stores_at(n, r->node, now_ms)) &&
             balance_is_close(seat->replica, r->id, RECONCILE_CLOSE)) {
             return r->id;
         }
@@ -340,12 +351,24 @@ static uint64_t disk_heir(struct node *n, const struct seat *seat, uint64_t now_
     return 0;
 }
 
+/* The replica to hand this leadership to; 0: none. A slow disk keeps it unless a majority of the voters are
+ * well: else every write waits for a slow one whoever leads, and so does the election of another leader. But
+ * slow ones are better than one that is full, or that hangs if they can elect without it. */
+static uint64_t disk_heir(struct node *n, const struct seat *seat, uint64_t now_ms)
+{
+    struct disk_voters voters = node_disk_voters(n, seat, now_ms);
+    bool hangs = node_disk_waited_ms(n) >= DISK_HANG_TIMEOUTS * n->config.election_ms;
+    bool must_leave = n->health.health == DISK_FULL || (hangs && voters.storing > voters.all / 2);
+    uint64_t heir = must_leave || voters.well > voters.all / 2 ? disk_find_heir(n, seat, true, now_ms) : 0;
+    return heir == 0 && must_leave ? disk_find_heir(n, seat, false, now_ms) : heir;
+}
+
 static void disk_hand_over(struct node *n, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < n->seat_count; i++) {
         struct seat *seat = &n->seats[i];
         const struct group_status *s = seat->replica == NULL ? NULL : replica_status(seat->replica);
-        if (s == NULL || !s->ready || s->transferring || now_ms < seat->leave_not_before) {
+        if (s == NULL || s->role != ROLE_LEADER || s->transferring || now_ms < seat->leave_not_before) {
             continue;
         }
         uint64_t heir = disk_heir(n, seat, now_ms);

@@ -5,11 +5,11 @@
  * Full is also a journal that is crowded (wal/journal.h), whatever the floor.
  *
  * While the disk is full or slow, leaderships here are handed over, each to a voter that answers, is close
- * behind, and whose node says in its HEALTH, asked for every DISK_ASK_MS, that its own disk is well. One that
- * fails is tried again after DISK_PAUSE_MS. When the disk is full, leaders that are still here after
- * DISK_LEAVE_MS, or a DISK_LEAVE_PART of the floor, refuse the writes of clients. All else goes on: entries
- * of other leaders are stored as long as the journal is not crowded, then only votes and the like; heartbeats
- * are always answered.
+ * behind, and whose node says in its HEALTH, asked for every DISK_ASK_MS, that its own disk is well; or only
+ * slow, if this one is full or hangs. One that fails is tried again after DISK_PAUSE_MS. When the disk is
+ * full, leaders that are still here after DISK_LEAVE_MS, or a DISK_LEAVE_PART of the floor, refuse the writes
+ * of clients. All else goes on: entries of other leaders are stored as long as the journal is not crowded,
+ * then only votes and the like; heartbeats are always answered.
  *
  * A leader with room could fill its followers' disks until they store no delete either. So with each look,
  * unless nothing was written and none was full, it asks the other nodes, and refuses puts for a shard where
@@ -38,12 +38,15 @@ struct seat;
 #define DISK_DRAIN_MS   1500u /* after so long the puts that a full disk found under way are written */
 #define DISK_TURN_MS    50u   /* while it is not well, it is looked after this often */
 
+#define DISK_HANG_TIMEOUTS 3u /* a write that takes so many election timeouts hangs */
+
 /* What another node said. */
 struct disk_peer {
     struct forward ask;
     struct node *node;
     bool asked;          /* the question is on its way */
     bool well;           /* said so, */
+    bool stores;         /* or at least that it is neither full nor held up, */
     uint64_t heard_ms;   /* then; 0: never */
     bool full;           /* by its last answer, however old */
     uint64_t not_before; /* the next question */
@@ -89,6 +92,7 @@ struct disk_voters {
     size_t all;
     size_t well;
     size_t ill;
+    size_t storing; /* well, or only slow */
 };
 struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms);
 

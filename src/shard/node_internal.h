@@ -18,14 +18,16 @@
 struct seat {
     struct replica *replica; /* NULL: not started */
     uint32_t shard;
-    bool moves_in;        /* a later map than the first brought the replica here, and it does not vote yet */
-    struct link awake;    /* in the node's list */
-    uint64_t offered;     /* index of the last snapshot that a leader offered it */
-    uint64_t owed;        /* the highest commit index that a leader told it while applying had paused */
-    uint64_t memory;      /* of the replica, at its last turn, */
-    uint64_t shed;        /* what was stripped off its log then, */
-    uint64_t inflight;    /* and replica_inflight() */
-    uint64_t round_at_ms; /* when the last read round began, */
+    bool moves_in;       /* a later map than the first brought the replica here, and it does not vote yet */
+    struct link awake;   /* in the node's list */
+    uint64_t offered;    /* index of the last snapshot that a leader offered it */
+    uint64_t owed;       /* the highest commit index that a leader told it while applying had paused */
+    uint64_t awaited;    /* the entry that it was last told to be committed while it was the next to apply, */
+    uint64_t awaited_ms; /* and when first */
+    uint64_t memory;     /* of the replica, at its last turn, */
+    uint64_t shed;       /* what was stripped off its log then, */
+    uint64_t inflight;   /* and replica_inflight() */
+    uint64_t round_at_ms;      /* when the last read round began, */
     uint64_t round_lost_ms;    /* and when it is given up */
     uint64_t close;            /* a standby that was close at the last look (reconcile.h); 0: none */
     uint64_t before;           /* the commit index at an earlier look; 0: there was none */
@@ -181,7 +183,6 @@ void node_explain_replaced(const char *name, struct buf *why);
 dkv_err node_open_map(struct node *n, struct buf *why) MUST_CHECK;  /* blocks; after the journal's replay */
 bool node_keep_first_map(struct node *n) MUST_CHECK;                /* blocks; once the journal is durable.
                                                                       False: it failed, the node ends */
-bool node_is_up(const struct node *n, uint32_t node);               /* reachable, and who it should be */
 void node_tell_map(struct node *n, uint32_t node);                  /* if it may have an older one */
 void node_tell_level(struct node *n);                               /* node_level(), to the replicas here */
 void node_on_map(struct node *n, uint32_t from, struct slice body); /* a frame MAP */

@@ -14,12 +14,13 @@
  *
  * What can go wrong: (1) by then it is not needed, or its node is down: passed over; (2) no answer, or the
  * link is down: asked again every second, at the same offset, of whoever offers the very same file last, and
- * given up after SNAPSHOT_FETCH_STALL_MS; the answer is only slow: the question keeps its number, and is not
- * answered twice (fetch_renumber); the file is gone there: given up, the next offer begins anew; (3) the disk
- * fails or is full: given up, and tried again after a pause; (4) the hash or the content is not what it has
- * to be: thrown away, counted and fetched anew; (any) the leader changed and offers another file, or the
- * replica got on without it: given up; (4 to 6) the process ends before the mark is durable: the next start
- * removes the file, because no mark names it, and goes on from the former mark, whose file goes only in 6.
+ * given up after SNAPSHOT_FETCH_STALL_MS, or sooner for another (fetch_gives_way); the answer is only slow:
+ * the question keeps its number, and is not answered twice (fetch_renumber); the file is gone there: given
+ * up, the next offer begins anew; (3) the disk fails or is full: given up, and tried again after a pause; (4)
+ * the hash or the content is not what it has to be: thrown away, counted and fetched anew; (any) the leader
+ * changed and offers another file, or the replica got on without it: given up; (4 to 6) the process ends
+ * before the mark is durable: the next start removes the file, because no mark names it, and goes on from the
+ * former mark, whose file goes only in 6.
  *
  * A replica whose state is in doubt (drift.h) fetches one that reaches less far than its log. The group does
  * not hear of that: instead of 5 the entries behind it are applied to what was built, some in each turn,
@@ -435,17 +436,22 @@ static void fetch_renew(struct snapshots *s, uint32_t from, const struct message
     }
 }
 
-/* What is on its way gives its place to the offer of a later leader, or of another group if it stands still.
- */
-static bool fetch_gives_way(const struct fetch *f, uint32_t group, const struct message *m, uint64_t now_ms)
+/* What is on its way gives its place to the offer of a later leader, or of another group if the node that it
+ * comes from is out of reach: that one may go on leading, so that no other offers. */
+static bool fetch_gives_way(const struct snapshots *s, uint32_t group, const struct message *m,
+                            uint64_t now_ms)
 {
+    const struct fetch *f = &s->fetch;
     if (f->state != FETCH_ASKING) {
         return false; /* soon enough */
     }
     if (f->repair && f->id.group == group) {
         return true; /* the leader's own repairs, too */
     }
-    return f->id.group == group ? m->term > f->term : now_ms - f->progress_ms >= SNAPSHOT_FETCH_STALL_MS;
+    if (f->id.group == group) {
+        return m->term > f->term;
+    }
+    return now_ms - f->progress_ms >= SNAPSHOT_FETCH_AWAY_MS && !node_is_up(s->node, f->source);
 }
 
 static void offer_drop(struct offer *o)
@@ -500,7 +506,7 @@ void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const 
         fetch_renew(s, from, m);
         return;
     }
-    if (fetch_gives_way(f, group, m, now_ms)) {
+    if (fetch_gives_way(s, group, m, now_ms)) {
         fetch_undo(s, DKV_OK, "another one is offered");
     }
 }

@@ -33,3 +33,4 @@ is_found_without lease 'rule lock is broken'
 is_found_without cursor 'rule (page|session|bound) is broken'
 is_found_without ttl 'rule (page|session|bound|ttl) is broken'
 expect 0 "$BIN/dkv-sim" --seed 1 --count "$seeds"
+[[ $OUT =~ probes=[1-9] ]] || fail "no fault lasted, or nobody asked meanwhile: $OUT"

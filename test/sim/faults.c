@@ -36,11 +36,16 @@ static uint32_t any_shard(const struct faults *f)
     return (uint32_t)faults_below(f, f->sim->world->map->shard_count);
 }
 
+uint32_t faults_victim(const struct faults *f)
+{
+    uint32_t leader = world_leader(f->sim->world, any_shard(f));
+    return leader == 0 || faults_below(f, 2) == 0 ? faults_any_node(f) : leader;
+}
+
 static void fault_cut(struct faults *f)
 {
     struct world *w = f->sim->world;
-    uint32_t victim = world_leader(w, any_shard(f));
-    victim = victim == 0 || faults_below(f, 2) == 0 ? faults_any_node(f) : victim;
+    uint32_t victim = faults_victim(f);
     uint64_t kind = faults_below(f, 4);
     for (uint32_t i = 1; i <= w->node_count; i++) {
         for (uint32_t j = 1; j <= w->node_count; j++) {
@@ -65,7 +70,7 @@ static void fault_reset(struct faults *f)
 
 /* ---- nodes -------------------------------------------------------------------------------------------- */
 
-static void kill_node(struct faults *f, uint32_t node)
+void faults_kill(struct faults *f, uint32_t node)
 {
     struct world *w = f->sim->world;
     bool power = faults_below(f, 2) == 0;
@@ -78,14 +83,14 @@ static void kill_node(struct faults *f, uint32_t node)
 
 static void fault_kill(struct faults *f)
 {
-    kill_node(f, faults_any_node(f));
+    faults_kill(f, faults_any_node(f));
 }
 
 static void fault_kill_leader(struct faults *f)
 {
     uint32_t node = world_leader(f->sim->world, any_shard(f));
     if (node != 0) {
-        kill_node(f, node);
+        faults_kill(f, node);
     }
 }
 
@@ -95,7 +100,7 @@ static void fault_kill_all(struct faults *f)
         return;
     }
     for (uint32_t i = 1; i <= f->sim->world->node_count; i++) {
-        kill_node(f, i);
+        faults_kill(f, i);
     }
 }
 
@@ -297,9 +302,8 @@ void faults_free(struct faults *f)
 /* A node ends itself only for a disk that failed, or as the former self of a lost one. */
 static void faults_check_end(const struct faults *f, const struct host *h)
 {
-    bool lost = f->loss != LOSS_NONE && f->lost_node == h->id;
     bool fair = h->ended == 0 || (h->ended == FATAL_STORAGE && (f->hurt & BIT(h->id))) ||
-                (h->ended == FATAL_LOCKED && lost);
+                (h->ended == FATAL_LOCKED && loss_is_at(f, h->id));
     if (!fair || h->open_err == DKV_CORRUPT) {
         sim_violation(f->sim, "node %u ends with exit code %u: %s", h->id, h->ended, h->why);
     }
@@ -333,9 +337,9 @@ static void faults_restart(struct faults *f)
     const struct world *w = f->sim->world;
     for (uint32_t i = 1; i <= w->node_count; i++) {
         const struct host *h = &w->hosts[i];
-        bool waits = f->loss != LOSS_NONE && f->lost_node == i && f->loss != LOSS_TOLD &&
-                     f->loss != LOSS_BACK && f->healed;
-        bool due = w->now_ms >= h->restart_ms || (f->healed && !waits && h->ended != FATAL_LOCKED);
+        bool waits = loss_is_at(f, i) && f->loss != LOSS_TOLD && f->loss != LOSS_BACK && f->healed;
+        bool is_healed = f->healed && (f->spoiled & BIT(i)) == 0;
+        bool due = w->now_ms >= h->restart_ms || (is_healed && !waits && h->ended != FATAL_LOCKED);
         if (!h->up && !h->closing && due) {
             faults_start(f, i);
         }
@@ -368,10 +372,14 @@ void faults_heal(struct faults *f)
     net_sim_heal(w->net);
     net_sim_disturb(w->net, &none);
     w->slow_disks = false;
-    faults_make_room(f);
+    f->full_ms = 0;
+    f->spoiled = 0;
     for (uint32_t i = 1; i <= w->node_count; i++) {
+        memdisk_limit(w->hosts[i].disk, UINT64_MAX);
+        memdisk_limit(w->hosts[i].files, UINT64_MAX);
         w->hosts[i].pause_until = 0;
         w->hosts[i].write_ms = 0;
+        w->hosts[i].hangs = false;
         memdisk_fail_write(w->hosts[i].disk, UINT32_MAX, DKV_IO);
         memdisk_fail_call(w->hosts[i].files, UINT32_MAX, DKV_IO);
     }
@@ -411,9 +419,10 @@ void faults_turn(struct faults *f)
         faults_choose(f);
         f->next_ms = w->now_ms + f->still_ms - before + 30 + faults_below(f, PAUSE_BETWEEN_MS);
     }
-    if (f->healed) {
+    if (f->healed && f->spoiled == 0) {
         faults_upgrade(f);
     }
     loss_turn(f);
+    lasting_turn(f);
     faults_restart(f);
 }

@@ -20,7 +20,13 @@ void faults_turn(struct faults *f);
 /* No more of it: what is broken is repaired, what is down is started, from now on by faults_turn(). */
 void faults_heal(struct faults *f);
 
-/* For how long most nodes stood still, or will: the time for all other faults is beside that. */
+/* The same, but up to half of the nodes keep a fault each until the next faults_heal(). */
+void faults_spoil(struct faults *f);
+
+/* Bit i: node i keeps no fault, has its disk, is up and votes. */
+uint32_t faults_sound(const struct faults *f);
+
+/* For how long most nodes or a spoiled one stood still, or will: the time for other faults is beside that. */
 uint64_t faults_still_ms(const struct faults *f);
 
 /* Healed, and every node is up with a disk that counts. */

@@ -1,5 +1,5 @@
-/* faults_internal.h - shared by faults.c, which chooses what goes wrong, and faults_loss.c, which follows a
- * lost disk until its node is whole again. */
+/* faults_internal.h - shared by faults.c, which chooses what goes wrong, faults_lasting.c, whose faults do
+ * not heal, and faults_loss.c, which follows a lost disk until its node is whole again. */
 #ifndef DKV_TEST_SIM_FAULTS_INTERNAL_H
 #define DKV_TEST_SIM_FAULTS_INTERNAL_H
 
@@ -12,6 +12,14 @@ enum loss {
     LOSS_ASKING, /* it is being told */
     LOSS_TOLD,   /* the node may start */
     LOSS_BACK,   /* it is up; its replicas are not voters yet */
+};
+
+/* A fault that a node keeps. */
+struct lasting {
+    uint32_t kind;
+    uint32_t dice;     /* which links, how slow */
+    uint64_t step_ms;  /* of one that comes again and again: the next time */
+    uint64_t reset_ms; /* when connections over its cut links are next given up */
 };
 
 struct faults {
@@ -28,14 +36,22 @@ struct faults {
     uint32_t lost_node;
     bool cut_off;     /* it has its disk still, and perhaps runs, and is given up all the same */
     uint64_t loss_ms; /* the next step of it */
+    uint32_t spoiled; /* bit i: node i keeps lasting[i] */
+    struct lasting lasting[WIRE_NODES_MAX];
 };
 
 uint64_t faults_below(const struct faults *f, uint64_t n);
 uint32_t faults_any_node(const struct faults *f);
-void faults_make_room(struct faults *f); /* a full disk is full no more */
+uint32_t faults_victim(const struct faults *f);    /* a leader's node more often than another */
+void faults_kill(struct faults *f, uint32_t node); /* if it is up */
+void faults_make_room(struct faults *f);           /* a full disk is full no more */
+
+/* faults_lasting.c */
+void lasting_turn(struct faults *f);
 
 /* faults_loss.c */
 void loss_begin(struct faults *f);
+bool loss_is_at(const struct faults *f, uint32_t node); /* it is not whole again yet */
 void loss_turn(struct faults *f);
 
 #endif

@@ -119,6 +119,11 @@ void loss_begin(struct faults *f)
     }
 }
 
+bool loss_is_at(const struct faults *f, uint32_t node)
+{
+    return f->loss != LOSS_NONE && f->lost_node == node;
+}
+
 /* Another node than the lost one, which is up. 0: none. */
 static uint32_t loss_witness(const struct faults *f)
 {

@@ -23,6 +23,7 @@ dkv_sim_SOURCES = \
 	test/sim/faults.c \
 	test/sim/faults.h \
 	test/sim/faults_internal.h \
+	test/sim/faults_lasting.c \
 	test/sim/faults_loss.c \
 	test/sim/flip.c \
 	test/sim/flip.h \
@@ -36,6 +37,8 @@ dkv_sim_SOURCES = \
 	test/sim/oracle_internal.h \
 	test/sim/oracle_rules.c \
 	test/sim/oracle_twin.c \
+	test/sim/probes.c \
+	test/sim/probes.h \
 	test/sim/run.c \
 	test/sim/scenario.c \
 	test/sim/scenario.h \

@@ -127,8 +127,9 @@ int main(int argc, char **argv)
            "\n",
            sum.writes, sum.reads, sum.stale, sum.bounded, sum.sessions, sum.unknown, sum.traced,
            sum.installed, sum.replaced, sum.ended);
-    printf("flips=%" PRIu64 " doubts=%" PRIu64 " repaired=%" PRIu64 " outvoted=%" PRIu64 "\n", sum.flips,
-           sum.doubts, sum.repaired, sum.outvoted);
+    printf("flips=%" PRIu64 " doubts=%" PRIu64 " repaired=%" PRIu64 " outvoted=%" PRIu64 " probes=%" PRIu64
+           "\n",
+           sum.flips, sum.doubts, sum.repaired, sum.outvoted, sum.probes);
     printf("seeds=%" PRIu64 " bad=%" PRIu64 " applied=%" PRIu64 " crashes=%" PRIu64 " elections=%" PRIu64
            " snapshots=%" PRIu64 " changes=%" PRIu64 "\n",
            a.count, bad, sum.applied, sum.crashes, sum.elections, sum.snapshots, sum.changes);

@@ -1,8 +1,9 @@
-/* run.c - one seed: a cluster under faults, then without, then judged. */
+/* run.c - one seed: a cluster under faults, perhaps under some that last, then without, then judged. */
 #include "base/rest.h"
 #include "sim/crowd.h"
 #include "sim/faults.h"
 #include "sim/oracle.h"
+#include "sim/probes.h"
 #include "sim/tracers.h"
 
 #include <stdarg.h>
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 #define FAULTS_MS      8000u /* at least, and up to twice that */
+#define LASTING_MS     4000u /* at least: by then a node has asked for its leaderships again */
 #define CALM_MS        5000u /* for some writes, when every shard is led again */
 #define CALM_WRITES    20u
 #define SETTLE_MS      60000u      /* for everything to be well again */
@@ -87,6 +89,20 @@ static void run_for(struct sim *s, uint64_t ms)
     for (uint64_t end = s->world->now_ms + ms; s->world->now_ms < end && s->totals.outvoted == 0;) {
         run_turn(s, end);
     }
+}
+
+/* Some nodes keep a fault, and the others have to serve all the same. */
+static struct probes *run_spoiled(struct sim *s)
+{
+    faults_spoil(s->faults);
+    run_for(s, WORLD_ELECTION_MS); /* those that were down start */
+    struct probes *probes = probes_new(s, faults_sound(s->faults));
+    uint64_t end = s->world->now_ms + LASTING_MS;
+    while (!probes_are_served(probes, end) && s->totals.outvoted == 0) {
+        probes_turn(probes);
+        run_turn(s, UINT64_MAX);
+    }
+    return probes;
 }
 
 /* ---- what must hold in the end ------------------------------------------------------------------------ */
@@ -288,10 +304,12 @@ void sim_run(const struct sim_options *options, struct sim_totals *totals)
     while (s.world->now_ms < end + faults_still_ms(s.faults) && s.totals.outvoted == 0) {
         run_turn(&s, end + faults_still_ms(s.faults));
     }
+    struct probes *probes = rng_below(&s.rng, 2) == 0 ? run_spoiled(&s) : NULL;
     faults_heal(s.faults);
     run_judge(&s);
     tracers_free(s.tracers);
     world_free(s.world);
+    probes_free(probes);
     crowd_free(s.crowd);
     faults_free(s.faults);
     oracle_free(s.oracle);

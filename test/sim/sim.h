@@ -28,6 +28,7 @@ struct sim_totals {
     uint64_t sessions;  /* and those of sessions */
     uint64_t unknown;
     uint64_t traced;    /* what tracers told: operations and events */
+    uint64_t probes;    /* served while faults lasted */
     uint64_t installed; /* snapshots that came from another node */
     uint64_t replaced;  /* lost disks brought back */
     uint64_t ended;     /* nodes that ended themselves */

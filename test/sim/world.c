@@ -451,7 +451,7 @@ static uint64_t host_due(const struct host *h)
     if (!h->up && !h->closing) {
         return UINT64_MAX;
     }
-    uint64_t at = deadline_earlier(h->disk_ms, h->jobs_ms);
+    uint64_t at = h->hangs ? UINT64_MAX : deadline_earlier(h->disk_ms, h->jobs_ms);
     at = deadline_earlier(at, net_sim_due(h->world->net, h->id));
     if (h->up) {
         at = deadline_earlier(at, host_deadline(h, node_deadline(h->node)));
@@ -475,11 +475,11 @@ static void host_settle(struct host *h)
 static void host_run(struct host *h)
 {
     struct world *w = h->world;
-    if (h->disk_ms <= w->now_ms) {
+    if (!h->hangs && h->disk_ms <= w->now_ms) {
         h->disk_ms = UINT64_MAX;
         memdisk_step(h->disk);
     }
-    if (h->jobs_ms <= w->now_ms) {
+    if (!h->hangs && h->jobs_ms <= w->now_ms) {
         h->jobs_ms = UINT64_MAX;
         if (rng_below(&w->rng, 2) == 0 || !memjobs_work(h->jobs)) { /* the loop may hear of it later */
             memjobs_step(h->jobs);

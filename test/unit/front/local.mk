@@ -32,6 +32,7 @@ test_front_SOURCES = \
 	test/unit/front/test_http_head.c \
 	test/unit/front/test_http_watch.c \
 	test/unit/front/test_lives.c \
+	test/unit/front/test_majority.c \
 	test/unit/front/test_many.c \
 	test/unit/front/test_metrics.c \
 	test/unit/front/test_moments.c \

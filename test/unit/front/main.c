@@ -35,6 +35,7 @@ int main(void)
     srunner_add_suite(runner, disks_suite());
     srunner_add_suite(runner, drift_suite());
     srunner_add_suite(runner, elections_suite());
+    srunner_add_suite(runner, majority_suite());
     srunner_add_suite(runner, finds_suite());
     srunner_add_suite(runner, applying_suite());
     srunner_add_suite(runner, flood_suite());

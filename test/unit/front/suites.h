@@ -19,6 +19,7 @@ Suite *applying_suite(void);
 Suite *flood_suite(void);
 Suite *follower_suite(void);
 Suite *headroom_suite(void);
+Suite *majority_suite(void);
 Suite *many_suite(void);
 Suite *metrics_suite(void);
 Suite *moments_suite(void);

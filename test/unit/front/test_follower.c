@@ -90,6 +90,27 @@ START_TEST(the_offer_of_a_node_that_is_down_by_its_turn_is_passed_over)
 }
 END_TEST
 
+/* Until its link breaks it may only be slow. */
+START_TEST(a_fetch_from_a_node_that_is_out_of_reach_gives_way_to_another_shard)
+{
+    const bool breaks = _i == 1;
+    const uint32_t away = world_leader(world, BUSY);
+    const uint32_t other = 1 + 2 + 3 - follower - away;
+    cut_link(world, follower, away, true);
+    offer_snapshot(world, follower, BUSY, away, 10);
+    pass_ms(world, 100);
+    if (breaks) {
+        net_sim_reset(world->net, follower, away);
+    }
+    for (unsigned i = 1; i <= 2; i++) {
+        pass_ms(world, SNAPSHOT_FETCH_AWAY_MS * 2 / 3);
+        offer_snapshot(world, follower, QUIET, other, 10); /* as with each heartbeat */
+        pass_ms(world, 100);
+        ck_assert_int_eq(net_sim_frames(world->net, follower, other, FRAME_FETCH) > 0, breaks && i == 2);
+    }
+}
+END_TEST
+
 START_TEST(an_offer_that_the_log_overtakes_while_it_waits_is_passed_over)
 {
     struct node *node = world->hosts[follower].node;
@@ -152,6 +173,7 @@ Suite *follower_suite(void)
     tcase_add_test(t, a_follower_takes_entries_up_to_twice_the_backlog_and_then_those_of_quiet_shards);
     tcase_add_test(t, the_offer_of_a_snapshot_that_is_not_needed_is_answered);
     tcase_add_test(t, the_offer_of_a_node_that_is_down_by_its_turn_is_passed_over);
+    tcase_add_loop_test(t, a_fetch_from_a_node_that_is_out_of_reach_gives_way_to_another_shard, 0, 2);
     tcase_add_test(t, an_offer_that_the_log_overtakes_while_it_waits_is_passed_over);
     tcase_add_test(t, the_wait_behind_the_last_piece_of_a_snapshot_holds_for_the_next_one);
     suite_add_tcase(s, t);

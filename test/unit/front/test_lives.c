@@ -140,6 +140,29 @@ START_TEST(a_node_that_learns_it_was_given_up_ends_and_does_not_start_again)
 }
 END_TEST
 
+/* The new directory waits for the answer of node 4, and hears no request until then. */
+START_TEST(a_node_without_the_shard_does_not_wait_for_a_replacement_that_does_not_vote_yet)
+{
+    struct world *w = running(5, 1);
+    struct asked a;
+    struct request p = put("k", "v");
+    ask(w, 5, &p, &a);
+    ck_assert_uint_eq(node_leader(w->hosts[5].node, SHARD), 1);
+    world_kill(w, 4, false);
+    world_kill(w, 1, false);
+    world_wipe(w, 1);
+    pass_ms(w, 1000);
+    ask(w, 2, &(struct request){.op = OP_REPLACE, .key = slice_str("n1")}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    world_start(w, 1);
+    pass_ms(w, 1000);
+    ck_assert(peers_up(node_peers(w->hosts[5].node), 1) && !node_is_voting(w->hosts[1].node));
+    ask(w, 5, &p, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    world_free(w);
+}
+END_TEST
+
 static void hear(struct world *w, uint32_t node, uint32_t from, const struct message *m)
 {
     struct buf body = {0};
@@ -214,6 +237,7 @@ Suite *lives_suite(void)
     tcase_add_loop_test(t, a_node_that_has_begun_to_vote_knows_so_after_a_power_cut, 1, 9);
     tcase_add_loop_test(t, a_directory_that_was_heard_is_known_after_a_power_cut, 1, 9);
     tcase_add_test(t, a_node_that_learns_it_was_given_up_ends_and_does_not_start_again);
+    tcase_add_test(t, a_node_without_the_shard_does_not_wait_for_a_replacement_that_does_not_vote_yet);
     tcase_add_test(t, raft_is_heard_only_from_the_senders_node_and_by_the_replica_it_is_for);
     tcase_add_test(t, a_node_that_denies_what_it_acknowledged_is_heard_no_more);
     suite_add_tcase(s, t);
