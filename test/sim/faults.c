@@ -172,8 +172,8 @@ static void fault_full(struct faults *f)
         return;
     }
     struct host *h = &f->sim->world->hosts[faults_any_node(f)];
-    memdisk_limit(h->disk, world_disk_usage(h->disk).bytes + faults_below(f, FULL_ROOM));
-    memdisk_limit(h->files, world_disk_usage(h->files).bytes + faults_below(f, FULL_ROOM));
+    world_leave_room(h->disk, faults_below(f, FULL_ROOM));
+    world_leave_room(h->files, faults_below(f, FULL_ROOM));
     f->full_node = h->id;
     f->hurt |= BIT(h->id);
     f->full_ms = f->sim->world->now_ms + 50 + faults_below(f, FULL_MS);

@@ -455,8 +455,8 @@ static bool act_hurt(struct scenario *s, char **words, size_t n)
         memdisk_fail_write(h->disk, 0, DKV_IO);
     } else if (strcmp(words[0], "fill-disk") == 0) {
         uint32_t room = n == 3 ? scenario_number(words[2]) : 0;
-        memdisk_limit(h->disk, world_disk_usage(h->disk).bytes + room);
-        memdisk_limit(h->files, world_disk_usage(h->files).bytes + room);
+        world_leave_room(h->disk, room);
+        world_leave_room(h->files, room);
     } else if (strcmp(words[0], "free-disk") == 0) {
         memdisk_limit(h->disk, UINT64_MAX);
         memdisk_limit(h->files, UINT64_MAX);

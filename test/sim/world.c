@@ -444,6 +444,11 @@ void world_wipe(struct world *w, uint32_t id)
     host_make_disks(h);
 }
 
+void world_leave_room(struct memdisk *m, uint64_t bytes)
+{
+    memdisk_limit(m, bytes == UINT64_MAX ? bytes : world_disk_usage(m).bytes + bytes);
+}
+
 /* ---- steps -------------------------------------------------------------------------------------------- */
 
 static uint64_t host_due(const struct host *h)

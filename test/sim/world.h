@@ -104,6 +104,9 @@ void world_sleep(struct world *w, uint32_t id, uint64_t ms);
 /* It is down: its disk is replaced by an empty one. */
 void world_wipe(struct world *w, uint32_t id);
 
+/* From now on so much is free in one of its directories; UINT64_MAX: there is no end. */
+void world_leave_room(struct memdisk *m, uint64_t bytes);
+
 /* A client's connection to its port; it may be given up by closing it. NULL: nobody listens. */
 struct stream *world_connect(struct world *w, uint32_t id);
 

@@ -223,7 +223,7 @@ START_TEST(a_leader_with_a_full_disk_does_not_hand_over_to_a_node_that_froze)
     pass_ms(w, FLOOR_LOOK_MS);
     world_sleep(w, frozen, 10000);
     pass_ms(w, 5 * WORLD_HEARTBEAT_MS);
-    memdisk_limit(w->hosts[1].disk, world_disk_usage(w->hosts[1].disk).bytes + 1000);
+    world_leave_room(w->hosts[1].disk, 1000);
     pass_ms(w, FLOOR_LOOK_MS + 150);
     ck_assert_uint_eq(world_leader(w, 1), 5 - frozen);
     world_free(w);

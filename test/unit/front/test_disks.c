@@ -51,8 +51,7 @@ static void teardown(void)
 /* So much is free on the disk of that node. */
 static void leave_room(uint32_t node, uint64_t bytes)
 {
-    struct memdisk *d = world->hosts[node].disk;
-    memdisk_limit(d, bytes == UINT64_MAX ? bytes : world_disk_usage(d).bytes + bytes);
+    world_leave_room(world->hosts[node].disk, bytes);
 }
 
 static dkv_err put_at(uint32_t node, const char *key, struct asked *a)
@@ -361,7 +360,7 @@ START_TEST(a_snapshot_that_filled_the_disk_is_not_tried_again_until_there_is_mor
     put_noise(world, 1, 100, 4000);
     struct memdisk *files = world->hosts[1].files;
     struct node *n = world->hosts[1].node;
-    memdisk_limit(files, world_disk_usage(files).bytes + 500000); /* above the floor */
+    world_leave_room(files, 500000); /* above the floor */
     pass_ms(world, 2000);
     node_snapshot_all(n);
     pass_ms(world, 20000);

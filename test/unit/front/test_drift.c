@@ -61,7 +61,7 @@ static void flip(uint32_t node)
 static void let_drift(uint32_t node)
 {
     struct host *h = &world->hosts[node];
-    memdisk_limit(h->files, world_disk_usage(h->files).bytes);
+    world_leave_room(h->files, 0);
     flip(node);
     for (uint64_t end = world->now_ms + FOUND_MS; !in_doubt(node) && world->now_ms < end;) {
         world_step(world, world->now_ms + 1);

@@ -160,7 +160,7 @@ START_TEST(a_full_node_that_fails_does_not_hold_up_the_others)
         ck_assert_int_eq(call(OP_DELETE, 1, 0), DKV_OK);
         pass_ms(world, HEADROOM_TELL_MS);
     } else {
-        memdisk_limit(h->disk, world_disk_usage(h->disk).bytes + FLOOR - 1000);
+        world_leave_room(h->disk, FLOOR - 1000);
         pass_ms(world, 2000);
         ck_assert_int_eq(node_disk_health(h->node), DISK_FULL);
     }

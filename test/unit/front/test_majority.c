@@ -71,7 +71,7 @@ static void leave_behind(uint32_t node)
 START_TEST(a_full_disk_is_left_for_a_slow_one)
 {
     slow_down_followers();
-    memdisk_limit(world->hosts[leader].disk, world_disk_usage(world->hosts[leader].disk).bytes + FLOOR / 2);
+    world_leave_room(world->hosts[leader].disk, FLOOR / 2);
     pass_ms(world, FLOOR_LOOK_MS + DISK_ASK_MS + DISK_LEAVE_MS);
     ck_assert(node_disk_health(world->hosts[leader].node) == DISK_FULL);
     ck_assert_int_eq(put_at(leader), DKV_OK);

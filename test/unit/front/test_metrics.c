@@ -273,7 +273,7 @@ static void do_leave_a_follower_behind(void)
 static void do_fill_the_disk(void)
 {
     struct memdisk *d = world->hosts[here].disk;
-    memdisk_limit(d, world_disk_usage(d).bytes + FLOOR / 2);
+    world_leave_room(d, FLOOR / 2);
     pass(2000);
 }
 

@@ -529,7 +529,7 @@ START_TEST(what_does_not_fit_is_not_fetched_until_it_does)
     uint32_t away = behind(21);
     struct memdisk *d = world->hosts[away].files;
     world->floor.bytes = (uint64_t)MANY * VALUE / 8;
-    memdisk_limit(d, world_disk_usage(d).bytes + (uint64_t)MANY * VALUE / 2);
+    world_leave_room(d, (uint64_t)MANY * VALUE / 2);
     restart(away);
     pass(10000);
     ck_assert_uint_eq(stats_at(leader())->served, 0);

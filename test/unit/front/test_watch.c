@@ -341,7 +341,7 @@ START_TEST(a_replica_that_lags_is_not_the_only_one_that_is_asked)
     pass_ms(w, 3000);
     ask(w, 5, &(struct request){.op = OP_TRANSFER, .shard = 1, .key = slice_str("n2")}, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);
-    memdisk_limit(d, world_disk_usage(d).bytes);
+    world_leave_room(d, 0);
     put_noise(w, shard->replicas[1].node, 200, 3000);
     watcher_init(&watcher, w, "x", false);
     ck_assert_int_eq(watcher_poll(&watcher, shard->replicas[1].node), DKV_OK);
