@@ -21,7 +21,7 @@
 #define CLUSTER_UP_MS     30000u
 #define CLUSTER_DOWN_MS   10000u
 #define CLUSTER_FAIL_MS   1000u /* for the other nodes to fail as one did */
-#define CLUSTER_END_MS    1000u /* for a process to be gone after SIGKILL */
+#define CLUSTER_LOCK_MS   1000u /* for the lock of the directory, before its holder is killed again */
 #define CLUSTER_POLL_MS   50u
 #define CLUSTER_TOLD      3u /* endpoints; who has found one node learns of the others */
 #define CLUSTER_LOG_LINES 10
@@ -628,7 +628,7 @@ static int down_run(const struct ctl *ctl, const char *dir)
     while (err == DKV_LOCKED && session_now_us() < end_us) {
         buf_reset(&why);
         down_end_up(ctl, dir);
-        err = local_lock(dir, CLUSTER_END_MS, &lock, &why);
+        err = local_lock(dir, CLUSTER_LOCK_MS, &lock, &why);
     }
     int code = err == DKV_OK ? cluster_load(ctl, dir, &l) : cluster_refuse(ctl, dir, err, &why);
     if (code == CTL_GO) {
