@@ -36,24 +36,26 @@ bool detour_is_probe(const struct router_call *call)
     return call->cb == detour_on_answer;
 }
 
-uint32_t detour_find(struct router_call *call)
+uint32_t detour_way(struct router *r, uint32_t shard)
 {
-    struct router *r = call->router;
-    struct detour *d = &r->detours[call->shard];
-    if (call->request.forwarded) {
-        return 0;
-    }
-    if (detour_is_probe(call)) {
-        return router_replica_from(r, call->shard, call->attempts);
-    }
+    struct detour *d = &r->detours[shard];
     if (router_now(r) < d->until_ms && node_is_up(r->config.node, d->node)) {
         return d->node;
     }
     if (router_now(r) >= d->ask_ms) {
         d->ask_ms = router_now(r) + r->config.election_ms / 4;
-        detour_ask(r, call->shard);
+        detour_ask(r, shard);
     }
     return 0;
+}
+
+uint32_t detour_find(struct router_call *call)
+{
+    if (call->request.forwarded) {
+        return 0;
+    }
+    return detour_is_probe(call) ? router_replica_from(call->router, call->shard, call->attempts)
+                                 : detour_way(call->router, call->shard);
 }
 
 void detour_heard(struct router_call *call, const struct reply *reply)

@@ -10,7 +10,7 @@
  * Whoever is asked passes the request on to the leader it knows, without leave to do so again (detour in
  * struct request): it travels twice at most, whatever these nodes believe. It stays the same copy: identity,
  * time limit and token go with it, and when its answer is lost, on whichever part of the way, a write is
- * DKV_UNKNOWN. A linearizable read is answered by whoever is asked. */
+ * DKV_UNKNOWN. A linearizable read or a watch is answered by whoever is asked. */
 #ifndef DKV_FRONT_DETOUR_H
 #define DKV_FRONT_DETOUR_H
 
@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 struct reply;
+struct router;
 struct router_call;
 
 /* The way to one shard's leader. */
@@ -31,7 +32,11 @@ struct detour {
  * so that one fails says nothing against its node. */
 bool detour_is_probe(const struct router_call *call);
 
-/* No direct way leads from here to the leader: the node to send the call to; 0: none is known yet. */
+/* No direct way leads from here to the leader: a node that has just shown that it gets there; 0: none is
+ * known yet, and one is looked for. */
+uint32_t detour_way(struct router *r, uint32_t shard);
+
+/* The same, for a call that is to be sent there; 0 also for one that may not travel on. */
 uint32_t detour_find(struct router_call *call);
 
 /* The answer to a call that was sent that way. */

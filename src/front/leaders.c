@@ -160,8 +160,7 @@ static bool leaders_leaves_quorum(struct node *n, const struct status_view *s, u
     for (size_t i = 0; i < v.member_count; i++) {
         const struct map_node *there = map_node_named(node_map(n), v.members[i].node);
         voters += v.members[i].votes;
-        up += v.members[i].votes && there != NULL && there->id != node &&
-              (there->id == node_self(n) || peers_up(node_peers(n), there->id));
+        up += v.members[i].votes && there != NULL && there->id != node && node_is_up(n, there->id);
     }
     return up > voters / 2;
 }

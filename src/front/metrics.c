@@ -296,7 +296,8 @@ static void metrics_node(struct page *p)
     page_durations(p, "dkv_snapshot_duration_seconds", ",op=\"install\"", &s.snapshots->installing);
     metrics_peers(p);
     metrics_drift(p, s.drift);
-    page_single(p, "dkv_disk_full", "gauge", "1: the disk is fuller than its floor allows.",
+    page_single(p, "dkv_disk_full", "gauge",
+                "1: the disk is fuller than its floor allows, or a write found no room.",
                 node_disk_health(p->node) == DISK_FULL);
     page_single(p, "dkv_disk_slow", "gauge", "1: the disk is too slow to lead with.",
                 node_disk_health(p->node) == DISK_SLOW);

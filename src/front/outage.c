@@ -17,7 +17,8 @@ static bool outage_is_on(const struct router_call *call)
     const struct router *r = call->router;
     const struct outage *o = &r->outages[call->shard];
     return o->last_ms >= o->first_ms + OUTAGE_ELECTIONS * r->config.election_ms &&
-           router_now(r) < o->last_ms + r->config.election_ms && router_leader_elsewhere(call) == 0 &&
+           router_now(r) < o->last_ms + r->config.election_ms &&
+           router_leader_elsewhere(r, call->shard) == 0 &&
            node_leader(r->config.node, call->shard) != node_self(r->config.node);
 }
 

@@ -144,18 +144,11 @@ static void reads_stray(struct router_call *call)
 
 /* ---- here --------------------------------------------------------------------------------------------- */
 
-/* The link to the node that asked has enough to do: in the end answers would be dropped. */
-static bool reads_link_is_busy(const struct router_call *call)
-{
-    return call->from != 0 &&
-           peers_backlog(node_peers(call->router->config.node), call->from) >= LINK_READS_BYTES;
-}
-
 /* Its turn has come. The state may have gone on since; but another replica, newly here, need not be as far.
  */
 static void reads_serve_long(struct router_call *call)
 {
-    if (reads_link_is_busy(call)) {
+    if (router_link_backlog(call) >= LINK_READS_BYTES) {
         call->patience_ms = call->deadline_ms;
         router_wait(call);
         return;

@@ -331,11 +331,16 @@ bool router_send(struct router_call *call, uint32_t to, uint64_t deadline_ms, fo
     return sent;
 }
 
-uint32_t router_leader_elsewhere(const struct router_call *call)
+uint32_t router_leader_elsewhere(const struct router *r, uint32_t shard)
 {
-    struct node *n = call->router->config.node;
-    uint32_t leader = node_leader(n, call->shard);
+    struct node *n = r->config.node;
+    uint32_t leader = node_leader(n, shard);
     return leader != 0 && leader != node_self(n) && node_is_up(n, leader) ? leader : 0;
+}
+
+uint64_t router_link_backlog(const struct router_call *call)
+{
+    return call->from == 0 ? 0 : peers_backlog(node_peers(call->router->config.node), call->from);
 }
 
 /* Until when to wait for the other node's answer: it may be frozen, its connections standing. By then the
@@ -356,7 +361,7 @@ static uint64_t router_attempt_deadline(const struct router_call *call)
 void router_pass_on(struct router_call *call)
 {
     struct request *q = &call->request;
-    uint32_t to = router_leader_elsewhere(call);
+    uint32_t to = router_leader_elsewhere(call->router, call->shard);
     if (q->forwarded && (to == 0 || !q->detour)) {
         router_fail(call, DKV_NOT_LEADER, NULL);
         return;
@@ -377,7 +382,7 @@ bool router_ask_another(struct router_call *call, unsigned nth, forward_cb cb)
 {
     struct node *n = call->router->config.node;
     const struct map_shard *shard = map_shard(node_map(n), call->shard);
-    uint32_t leader = router_leader_elsewhere(call);
+    uint32_t leader = router_leader_elsewhere(call->router, call->shard);
     unsigned counted = leader != 0;
     uint32_t to = leader;
     for (uint32_t i = 0; i < shard->replica_count && counted < nth; i++) {

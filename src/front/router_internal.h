@@ -88,8 +88,12 @@ void router_again(struct router_call *call, dkv_err err);
  * another node is answered DKV_NOT_LEADER. */
 void router_pass_on(struct router_call *call);
 
-/* The node that leads the call's shard, if it is another one and can be reached; else 0. */
-uint32_t router_leader_elsewhere(const struct router_call *call);
+/* The node that leads the shard, if it is another one and can be reached; else 0. */
+uint32_t router_leader_elsewhere(const struct router *r, uint32_t shard);
+
+/* Bytes that wait to go to the node that the call came from; 0 for one of a client. Long answers are held
+ * back while it is much, or in the end answers would be dropped. */
+uint64_t router_link_backlog(const struct router_call *call);
 
 /* To that node, another one than this. False: it cannot be reached, and nothing happened. */
 bool router_send(struct router_call *call, uint32_t to, uint64_t deadline_ms, forward_cb cb);

@@ -3,7 +3,8 @@
  * Happy path: (1) shards without a place start: the replica here confirms an index, or another node says
  * where it stands; a watch that had to start any is answered then, with no events. (2) What another node
  * answered already and what the replicas here have is collected, and answered if there is any. (3) Else the
- * replicas here and questions to other nodes wait; the first that has something makes the answer.
+ * replicas here and questions to other nodes wait; the first that has something makes the answer. A replica
+ * here that is left behind is passed over, as soon as a way round it is known.
  *
  * What can go wrong: (1) nobody confirms in time: DKV_UNAVAILABLE; (2, 3) the ring lost some of what was
  * asked for, or no log has that place: DKV_COMPACTED, with a cursor behind it; (3) a replica goes or a node
@@ -15,6 +16,7 @@
 #include "base/deadline.h"
 #include "base/mem.h"
 #include "front/admit.h"
+#include "front/detour.h"
 #include "front/watch_internal.h"
 #include "proto/watched.h"
 
@@ -63,16 +65,35 @@ static void watch_move_behind(struct watch_part *part, uint64_t index)
     }
 }
 
+static bool watch_waits_here(const struct watch_part *part)
+{
+    return part->state == PART_WAITING || part->state == PART_CHECKING;
+}
+
 static bool watch_is_behind(const struct watch_part *part)
 {
     return node_is_left_behind(router_node(part->watch->call->router), part->shard);
 }
 
+/* The node to ask in place of a replica here that is left behind: the leader, or one that gets there. 0: it
+ * is not, or none is known. So during an election, or without a majority, all watchers stay here. */
+static uint32_t watch_way_round(const struct watch_part *part)
+{
+    struct router_call *call = part->watch->call;
+    if (call->request.forwarded || !watch_is_behind(part) || router_now(call->router) < part->round_ms) {
+        return 0;
+    }
+    uint32_t leader = router_leader_elsewhere(call->router, part->shard);
+    return leader != 0 ? leader : detour_way(call->router, part->shard);
+}
+
 /* The replica here had nothing to tell. Of one that is left behind that says nothing: another may know
- * more. */
+ * more. If one was asked, it counts what became of that. */
 static void watch_note_silence(struct watch_part *part)
 {
-    if (part->behind && watch_is_behind(part)) {
+    if (!watch_is_behind(part)) {
+        part->err = DKV_OK;
+    } else if (part->behind && !part->asked) {
         part->err = DKV_UNAVAILABLE;
     }
 }
@@ -98,7 +119,7 @@ static void watch_let_go(struct watch *w)
     for (uint32_t i = 0; i < w->part_count; i++) {
         struct watch_part *part = &w->parts[i];
         ensure(part->state != PART_STARTING);
-        if (part->state == PART_WAITING || part->state == PART_CHECKING) {
+        if (watch_waits_here(part)) {
             watch_note_silence(part);
         }
         watch_release(part);
@@ -265,7 +286,7 @@ static bool watch_collect(struct watch_part *part, const struct state *state)
     struct watch *w = part->watch;
     const struct events *events = state_events(state);
     struct watch_walk walk = {.part = part};
-    part->err = DKV_OK;
+    part->err = part->asked && watch_is_behind(part) ? part->err : DKV_OK;
     bool has_news = events_begun(events) && part->place.index <= state_index(state);
     if (has_news && !events_each(events, part->place.index, part->place.ordinal, watch_visit, &walk)) {
         w->compacted = true;
@@ -361,15 +382,20 @@ static void watch_check_place(struct watch_part *part, struct replica *replica)
 }
 
 /* What a shard with a place has; or wait for it, here or elsewhere. Not while others start: the answer then
- * is a cursor alone. */
+ * is a cursor alone. Nor while the link that the answer would take is full: one put may wake thousands. */
 static void watch_part_look(struct watch_part *part)
 {
     struct watch *w = part->watch;
-    if (w->starts || !watch_has_room(w) || !watch_has_credit(w)) {
+    if (w->starts || !watch_has_room(w) || router_link_backlog(w->call) >= LINK_WATCH_BYTES ||
+        !watch_has_credit(w)) {
         return;
     }
     struct replica *replica = watch_replica(part);
-    if (replica != NULL && watch_is_beyond(part, replica)) {
+    bool has_all = replica != NULL && part->place.index > state_index(replica_state(replica));
+    uint32_t round = has_all ? watch_way_round(part) : 0;
+    if (round != 0) {
+        watch_ask(part, round);
+    } else if (replica != NULL && watch_is_beyond(part, replica)) {
         watch_check_place(part, replica);
     } else if (replica != NULL) {
         if (watch_collect(part, replica_state(replica)) && !watch_has_answer(w)) {
@@ -378,7 +404,7 @@ static void watch_part_look(struct watch_part *part)
     } else if (w->call->request.forwarded) {
         part->err = DKV_NOT_LEADER;
     } else {
-        watch_ask(part);
+        watch_ask(part, 0);
     }
     watches_spend(&w->call->router->watches, LOOK_COST);
 }
@@ -405,6 +431,7 @@ static void watch_on_confirmed(struct replica_read *read, dkv_err err)
     part->state = PART_IDLE;
     if (err == DKV_OK && replica != NULL) {
         watch_placed(part);
+        watch_move_behind(part, read->index); /* a slow disk here may be long in getting there */
         watch_move_behind(part, state_index(replica_state(replica)));
     } else if (err == DKV_UNAVAILABLE) {
         watch_give_up(part, err);
@@ -414,23 +441,25 @@ static void watch_on_confirmed(struct replica_read *read, dkv_err err)
     (void)watch_is_over(part->watch);
 }
 
-/* Find out where a shard without a place is now. */
+/* Find out where a shard without a place is now. A replica that is left behind may ask those who vote no
+ * more; and without a leader the next look may find one, or a way round. */
 static void watch_part_start(struct watch_part *part)
 {
     struct router_call *call = part->watch->call;
     struct replica *replica = watch_replica(part);
+    uint32_t round = replica == NULL ? 0 : watch_way_round(part);
     if (router_now(call->router) >= call->patience_ms) {
         watch_give_up(part, DKV_UNAVAILABLE);
-    } else if (replica != NULL) {
+    } else if (replica == NULL && call->request.forwarded) {
+        watch_give_up(part, DKV_NOT_LEADER);
+    } else if (replica == NULL || round != 0) {
+        watch_ask(part, round);
+    } else if (replica_status(replica)->leader != 0 || call->request.forwarded) {
         part->state = PART_STARTING;
         part->err = DKV_OK; /* whatever became of the read before this one */
         part->read = (struct replica_read){
-            .wait = WAIT_CONFIRMED, .deadline_ms = call->patience_ms, .cb = watch_on_confirmed};
+            .wait = WAIT_INDEX, .deadline_ms = call->patience_ms, .cb = watch_on_confirmed};
         replica_read(replica, &part->read);
-    } else if (call->request.forwarded) {
-        watch_give_up(part, DKV_NOT_LEADER);
-    } else {
-        watch_ask(part);
     }
 }
 
@@ -462,6 +491,7 @@ void watch_heard(struct watch_part *part, const struct reply *reply)
     bool useful = reply->err == DKV_OK || reply->err == DKV_COMPACTED;
     if (!useful || !watch_find_place(part, reply->token, &place)) {
         part->err = DKV_UNAVAILABLE; /* the next look asks another node */
+        part->round_ms = router_now(w->call->router) + w->call->router->config.election_ms;
         return;
     }
     if (part->placed && place.index < part->place.index) {
@@ -509,6 +539,9 @@ static void watch_go(struct watch *w)
 {
     for (; w->looked < w->part_count; w->looked++) {
         struct watch_part *part = &w->parts[(w->first + w->looked) % w->part_count];
+        if (watch_waits_here(part) && watch_way_round(part) != 0 && watch_has_credit(w)) {
+            watch_release(part);
+        }
         if (part->state == PART_IDLE && part->placed) {
             watch_part_look(part);
         } else if (part->state == PART_IDLE) {

@@ -5,10 +5,10 @@
  * watcher but its request: the cursor is all there is to know.
  *
  * Every shard is read from the replica here, leader or not, since what it has applied is committed; where
- * there is none, another node that has one is asked in the same way. A shard without a place in the cursor
- * starts now: behind an index confirmed after the request came, so that what was acknowledged before it is
- * not shown and all that comes after it is. That alone needs a leader. If there was a cursor, of a watch of
- * other keys, nobody can tell what came since: DKV_COMPACTED.
+ * there is none, or it has told all and is left behind (node.h), another node that has one is asked in the
+ * same way. A shard without a place in the cursor starts now: behind an index confirmed after the request
+ * came, so that what was acknowledged before it is not shown and all that comes after it is. That alone needs
+ * a leader. If there was a cursor, of a watch of other keys, nobody can tell what came since: DKV_COMPACTED.
  *
  * A place beyond what the replica here has applied is another one's that is further on, or of a log that is
  * no more: all disks were set back to an older copy, or the cluster was founded anew. An index confirmed from

@@ -1,4 +1,4 @@
-/* watch_ask.c - watching shards that have no replica here.
+/* watch_ask.c - watching shards that have no replica here, or one that is left behind.
  *
  *   ask -> heard: the watch goes on
  *       -> its watch is answered by another shard: parked -> taken over, on its way or answered
@@ -90,7 +90,7 @@ static uint64_t ask_sooner_ms(const struct watch_part *part, uint64_t now)
 
 /* First the replica that has not failed; then one after the other, for one that lags says "nothing", too. A
  * question that is cut short does not count. */
-static bool ask_send(struct watch_ask *ask, struct watch_part *part)
+static bool ask_send(struct watch_ask *ask, struct watch_part *part, uint32_t node)
 {
     struct router *r = ask->router;
     struct router_call *call = part->watch->call;
@@ -100,7 +100,8 @@ static bool ask_send(struct watch_ask *ask, struct watch_part *part)
     q.limit = ask->limit;
     q.limit_bytes = ask->limit_bytes;
     ask->forward = (struct forward){
-        .node = router_replica_from(r, part->shard, r->asked[part->shard] + part->attempts),
+        .node =
+            node != 0 ? node : router_replica_from(r, part->shard, r->asked[part->shard] + part->attempts),
         .request = q,
         .deadline_ms = router_now(r) + ASK_MS, /* it outlives its watch */
         .sooner_ms = ask_sooner_ms(part, router_now(r)),
@@ -162,7 +163,7 @@ static struct watch_ask *ask_find_parked(const struct watch_part *part)
     return NULL;
 }
 
-void watch_ask(struct watch_part *part)
+void watch_ask(struct watch_part *part, uint32_t node)
 {
     struct watch_ask *ask = part->placed ? ask_find_parked(part) : NULL;
     part->attempts = ask == NULL ? part->attempts : ask->attempts;
@@ -178,7 +179,7 @@ void watch_ask(struct watch_part *part)
         ask->part = part;
     } else {
         ask = ask_new(part);
-        if (ask != NULL && !ask_send(ask, part)) {
+        if (ask != NULL && !ask_send(ask, part, node)) {
             ask_free(ask);
             ask = NULL;
         }

@@ -31,8 +31,9 @@ struct watch_part {
     bool placed; /* else it starts now */
     bool behind; /* the replica here was left behind when it began to wait for that, or to check */
     struct token_place place;
-    dkv_err err; /* why nothing was heard of it; DKV_OK: it was */
-    bool asked;  /* another node was, in this watch */
+    dkv_err err;       /* why nothing was heard of it; DKV_OK: it was */
+    bool asked;        /* another node was, in this watch */
+    uint64_t round_ms; /* that failed: a replica here is not passed over again before then */
     unsigned attempts;
     uint32_t n; /* events of the answer that are from the replica here */
     size_t bytes;
@@ -75,9 +76,9 @@ static inline void watches_spend(struct watches *ws, size_t cost)
 /* What it costs to look at an event or a parked question that is not wanted. */
 #define WATCH_STEP_COST 32u
 
-/* Ask another node for the events of part behind its place, or for where it starts; or take over what is
- * parked, which may be an answer: then it is heard at once. */
-void watch_ask(struct watch_part *part);
+/* Ask that node (0: any with a replica) for the events of part behind its place, or for where it starts; or
+ * take over what is parked, which may be an answer: then it is heard at once. */
+void watch_ask(struct watch_part *part, uint32_t node);
 
 /* The watch is answered: what was asked is for the next one. */
 void watch_ask_park(struct watch_part *part);

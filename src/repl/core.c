@@ -124,6 +124,13 @@ dkv_err core_submit(struct core *c, uint64_t now_ms, const struct slice *command
     return DKV_OK;
 }
 
+/* B26: a follower forgets its leader by standing for election. One that does not vote, or still stores
+ * entries, does not stand, and would send requests there for ever. Any other has stood after so long. */
+static bool guard_long_silent(const struct core *c)
+{
+    return core_guarded(c, GUARD_LONG_SILENT) && c->now - c->heard_ms >= 2 * (uint64_t)c->config.election_ms;
+}
+
 void core_status(const struct core *c, struct core_status *out)
 {
     struct raft *raft = (struct raft *)(uintptr_t)&c->raft; /* these only read */
@@ -145,7 +152,7 @@ void core_status(const struct core *c, struct core_status *out)
     case RAFT_FOLLOWER:
     case RAFT_UNAVAILABLE:
         out->state = CORE_FOLLOWER;
-        out->leader = raft->follower_state.current_leader.id;
+        out->leader = guard_long_silent(c) ? 0 : raft->follower_state.current_leader.id;
         break;
     }
 }

@@ -47,6 +47,7 @@ enum core_guard {
     GUARD_CAUGHT_UP = 28,   /* the next leader is told to stand when it has the whole log */
     GUARD_NEW_HEIR = 29,    /* it stands though it has not heard of that leader since it started */
     GUARD_OLD_GRANT = 30,   /* a pre-vote counts for the term it was granted for */
+    GUARD_LONG_SILENT = 31, /* a leader that has long not been heard of is not named */
 };
 
 /* What stands for the entries up to index. All zero: none. */

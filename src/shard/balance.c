@@ -108,8 +108,9 @@ bool balance_is_close(struct replica *r, uint64_t heir, uint64_t entries)
 {
     uint64_t match = 0;
     const struct group *g = replica_group(r);
-    return group_is_in_step(g, heir) && group_match(g, heir, &match) &&
-           match + entries >= replica_status(r)->commit;
+    const struct group_status *s = replica_status(r);
+    return group_is_in_step(g, heir) && group_match(g, heir, &match) && match + entries >= s->commit &&
+           match + 1 >= s->whole;
 }
 
 /* The voter with the most of the log among those whose node is up; 0: there is none. One that died when the

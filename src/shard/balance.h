@@ -48,7 +48,8 @@ struct claim {
 /* The leader of the shard in that seat may be another one. */
 void balance_role(struct node *n, struct seat *seat);
 
-/* Does that replica answer its leader r, and lack no more than so many committed entries? */
+/* Does that replica answer its leader r, and lack no more than so many committed entries, all of which can be
+ * sent from the log? A snapshot takes long, and may never come from a disk that is full or hangs. */
 bool balance_is_close(struct replica *r, uint64_t heir, uint64_t entries);
 
 /* Hand the leadership of that replica to the voter with the most of the log whose node is up, and which is

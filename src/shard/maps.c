@@ -30,8 +30,8 @@ struct maps {
     bool lacks_file;  /* there was none at the start */
 
     struct map *next;  /* to be written after writing; NULL: none */
-    bool lacks_room;   /* the disk had none for a map: next waits */
-    uint64_t retry_ms; /* until then; 0: for MAPS_RETRY_MS from the next turn on */
+    bool lacks_room;   /* the disk had none for the last one that was tried: next waits */
+    uint64_t retry_ms; /* until then; 0: for MAPS_RETRY_MS from the next turn on; UINT64_MAX: it is tried */
 
     struct job job;
     struct map *writing; /* NULL: no job is on its way */
@@ -268,6 +268,7 @@ static void maps_adopt(struct maps *m)
     struct map *was = m->current;
     m->current = m->writing;
     m->writing = NULL;
+    m->lacks_room = false;
     buf_reset(&m->bytes);
     buf_put(&m->bytes, slice_of(m->file.data + MAPS_HEAD_BYTES, m->file.len - MAPS_HEAD_BYTES));
     if (buf_ok(&m->bytes)) {
@@ -320,7 +321,7 @@ static void maps_done(struct job *job)
 /* Write what is next, unless something is being written or the owner closed meanwhile. */
 static void maps_begin(struct maps *m)
 {
-    if (m->next == NULL || m->writing != NULL || m->closing || m->lacks_room) {
+    if (m->next == NULL || m->writing != NULL || m->closing || (m->lacks_room && m->retry_ms != UINT64_MAX)) {
         return;
     }
     m->writing = m->next;
@@ -383,7 +384,7 @@ void maps_turn(struct maps *m, uint64_t now_ms)
     if (m->lacks_room && m->retry_ms == 0) {
         m->retry_ms = now_ms + MAPS_RETRY_MS;
     } else if (m->lacks_room && now_ms >= m->retry_ms) {
-        m->lacks_room = false;
+        m->retry_ms = UINT64_MAX;
         maps_begin(m);
     }
 }
@@ -391,6 +392,11 @@ void maps_turn(struct maps *m, uint64_t now_ms)
 uint64_t maps_deadline(const struct maps *m)
 {
     return m->lacks_room ? m->retry_ms : UINT64_MAX;
+}
+
+bool maps_lack_room(const struct maps *m)
+{
+    return m->lacks_room;
 }
 
 void maps_close(struct maps *m, void (*cb)(void *ctx), void *ctx)

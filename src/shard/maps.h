@@ -69,6 +69,9 @@ dkv_err maps_offer(struct maps *m, struct slice encoded, bool decided) MUST_CHEC
 void maps_turn(struct maps *m, uint64_t now_ms);
 uint64_t maps_deadline(const struct maps *m); /* UINT64_MAX: no need */
 
+/* Is there such a map? */
+bool maps_lack_room(const struct maps *m);
+
 /* Nothing is adopted any more; cb fires when no job is on its way (inside this call if none is). Then
  * maps_free(). */
 void maps_close(struct maps *m, void (*cb)(void *ctx), void *ctx);

@@ -32,9 +32,8 @@ static bool disk_read_health(struct slice body, enum disk_health *health, bool *
     if (read && pack_get_bytes(pack_find(root, "disk"), &word) && !disk_health_named(word, health)) {
         *health = DISK_SLOW; /* a complaint of a newer version: not well, and not known to be full */
     }
-    if (!read || !pack_get_bool(pack_find(root, "held_up"), is_held_up)) {
-        *is_held_up = false;
-    }
+    bool says = false;
+    *is_held_up = read && pack_get_bool(pack_find(root, "held_up"), &says) && says;
     pack_doc_free(doc);
     return read;
 }
@@ -244,7 +243,7 @@ static void disk_judge(struct node *n, uint64_t now_ms)
 {
     struct node_disk *d = &n->health;
     enum disk_health health = DISK_WELL;
-    if (d->level.below || journal_is_crowded(n->journal)) {
+    if (d->level.below || journal_is_crowded(n->journal) || maps_lack_room(n->maps)) {
         health = DISK_FULL;
     } else if (pace_is_slow(&d->pace, now_ms)) {
         health = DISK_SLOW;
@@ -261,8 +260,9 @@ static void disk_judge(struct node *n, uint64_t now_ms)
     d->health = health;
     d->since_ms = now_ms;
     d->since_bytes = journal_stats(n->journal)->bytes;
-    log_warn("event=disk state=%s free=%llu floor=%llu journal_crowded=%d", disk_health_name(health),
-             (unsigned long long)d->free, (unsigned long long)d->floor, journal_is_crowded(n->journal));
+    log_warn("event=disk state=%s free=%llu floor=%llu journal_crowded=%d map_waits=%d",
+             disk_health_name(health), (unsigned long long)d->free, (unsigned long long)d->floor,
+             journal_is_crowded(n->journal), maps_lack_room(n->maps));
     n->config.on_change(n->config.ctx);
 }
 
@@ -317,7 +317,8 @@ void node_explain_disk(const struct node *n, struct buf *out)
             buf_printf(out, "disk of node %s below its floor: %llu bytes free of %llu (--disk-floor)",
                        n->identity.name, (unsigned long long)d->free, (unsigned long long)d->floor);
         } else {
-            buf_printf(out, "disk of node %s has no room for the journal", n->identity.name);
+            buf_printf(out, "disk of node %s has no room for the %s", n->identity.name,
+                       journal_is_crowded(n->journal) ? "journal" : "cluster map");
         }
         break;
     case DISK_SLOW:

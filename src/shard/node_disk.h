@@ -1,8 +1,8 @@
 /* node_disk.h - what a node does about a disk that is full or slow (floor.h).
  *
  * Happy path: a job asks both directories for their room every FLOOR_LOOK_MS, and sooner if a FLOOR_LOOK_PART
- * of the floor was written; every turn looks how long the journal's write has been on its way.
- * Full is also a journal that is crowded (wal/journal.h), whatever the floor.
+ * of the floor was written; every turn looks how long the journal's write has been on its way. Full is also a
+ * journal that is crowded (wal/journal.h), or a new map that finds no room (maps.h), whatever the floor.
  *
  * While the disk is full or slow, leaderships here are handed over, each to a voter that answers, is close
  * behind, and whose node says in its HEALTH, asked for every DISK_ASK_MS, that its own disk is well; or only

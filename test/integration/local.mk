@@ -54,6 +54,7 @@ integration_tests = \
 	test/integration/no-memory.sh \
 	test/integration/no-quorum.sh \
 	test/integration/odd-machine.sh \
+	test/integration/one-link.sh \
 	test/integration/one-node.sh \
 	test/integration/only-replicas.sh \
 	test/integration/paused-leader.sh \

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The simulator finds what is there to be prevented: a store that takes every copy of a write for a new one, one whose
 # snapshots leave out what it remembers of writes, and those that cheat watchers, scans, transactions and holders of locks,
-# or let keys expire early.
+# let keys expire early, or leave watchers at a replica that is cut off from its leader.
 # Plain: what is to be found shows without sanitizers, in a tenth of the time.
 source "$(dirname "$0")/../lib/cluster.sh"
 cluster_init "$@"
@@ -10,11 +10,11 @@ cluster_init "$@"
 # Half a dozen seeds: some hundred connections break in each.
 seeds=6
 
-is_found_without() { # CONTROL PATTERN
+is_found_without() { # CONTROL PATTERN [FLAG...]
     local seed code
     for ((seed = 1; seed <= seeds; seed++)); do
         code=0
-        OUT=$("$BIN/dkv-sim" --seed "$seed" --count 1 --without "$1" 2>"$DIR/stderr") || code=$?
+        OUT=$("$BIN/dkv-sim" --seed "$seed" --count 1 --without "$1" "${@:3}" 2>"$DIR/stderr") || code=$?
         ((code <= 1)) || fail "without $1, seed $seed: exit code $code: $OUT $(<"$DIR/stderr")"
         if [[ $code == 1 && $OUT =~ $2 ]]; then
             say "without $1: found with seed $seed"
@@ -32,5 +32,6 @@ is_found_without fence 'rule fence is broken'
 is_found_without lease 'rule lock is broken'
 is_found_without cursor 'rule (page|session|bound) is broken'
 is_found_without ttl 'rule (page|session|bound|ttl) is broken'
+seeds=20 is_found_without detour 'has served no (cursor of a watch|event)' --lasting 'one link'
 expect 0 "$BIN/dkv-sim" --seed 1 --count "$seeds"
 [[ $OUT =~ probes=[1-9] ]] || fail "no fault lasted, or nobody asked meanwhile: $OUT"

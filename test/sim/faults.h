@@ -23,8 +23,14 @@ void faults_heal(struct faults *f);
 /* The same, but up to half of the nodes keep a fault each until the next faults_heal(). */
 void faults_spoil(struct faults *f);
 
+/* Is there such a fault: one with these words in its name? */
+bool faults_can_last(const char *words);
+
 /* Bit i: node i keeps no fault, has its disk, is up and votes. */
 uint32_t faults_sound(const struct faults *f);
+
+/* Those, and the nodes whose fault leaves them a way to the others: a bad disk, or one link less. */
+uint32_t faults_serving(const struct faults *f);
 
 /* For how long most nodes or a spoiled one stood still, or will: the time for other faults is beside that. */
 uint64_t faults_still_ms(const struct faults *f);

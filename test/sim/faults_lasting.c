@@ -3,6 +3,8 @@
  * Each is put in force anew at every turn, so that nothing else ends it. */
 #include "sim/faults_internal.h"
 
+#include <string.h>
+
 #define HOLD_MS  10u                      /* more than from one turn to the next */
 #define AGAIN_MS 900u                     /* at most, between two crashes or two changes of links */
 #define STALL_MS (5 * WORLD_ELECTION_MS)  /* as LINK_STALL_MS: then the kernel gives a connection up */
@@ -97,6 +99,13 @@ static void lasting_partial(struct faults *f, struct host *h)
     lasting_cut(f, h, dice, dice);
 }
 
+static void lasting_one_link(struct faults *f, struct host *h)
+{
+    uint32_t nodes = f->sim->world->node_count;
+    uint32_t other = BIT((h->id + f->lasting[h->id].dice % (nodes - 1)) % nodes + 1);
+    lasting_cut(f, h, other, other);
+}
+
 static void lasting_one_way(struct faults *f, struct host *h)
 {
     uint32_t dice = f->lasting[h->id].dice;
@@ -137,7 +146,7 @@ static void lasting_full(struct faults *f, struct host *h)
 
 /* A leader that reaches only some nodes stays, and commits nothing, if it needs one for its majority that
  * answers and stores nothing (doc/failures.md). So no two nodes have one of these traits each. */
-enum trait { SOME_LINKS = 1, STORES_NOTHING = 2 };
+enum trait { SOME_LINKS = 1, STORES_NOTHING = 2, SERVES = 4 /* through the others */ };
 
 static const struct {
     const char *name;
@@ -153,23 +162,29 @@ static const struct {
     {"is mute", lasting_mute, 0},
     {"is deaf", lasting_deaf, 0},
     {"reaches some nodes only", lasting_partial, SOME_LINKS},
+    {"has lost one link", lasting_one_link, SOME_LINKS | SERVES},
     {"has links that go one way", lasting_one_way, SOME_LINKS},
     {"has links that flap", lasting_flaps, SOME_LINKS},
-    {"has a disk that hangs", lasting_hangs, STORES_NOTHING},
-    {"has a slow disk", lasting_slow, 0},
-    {"has a full disk", lasting_full, STORES_NOTHING},
+    {"has a disk that hangs", lasting_hangs, STORES_NOTHING | SERVES},
+    {"has a slow disk", lasting_slow, SERVES},
+    {"has a full disk", lasting_full, STORES_NOTHING | SERVES},
 };
+
+#define KINDS (sizeof kinds / sizeof kinds[0])
 
 /* traits: of those that have begun. */
 static void lasting_begin(struct faults *f, unsigned *traits)
 {
     uint32_t node = faults_victim(f);
-    uint32_t kind = (uint32_t)faults_below(f, sizeof kinds / sizeof kinds[0]);
-    if ((f->spoiled & BIT(node)) != 0 || loss_is_at(f, node) ||
-        (*traits | kinds[kind].traits) == (SOME_LINKS | STORES_NOTHING)) {
+    uint32_t kind = (uint32_t)faults_below(f, KINDS);
+    unsigned all = *traits | kinds[kind].traits;
+    const char *words = f->sim->options.lasting;
+    bool is_wanted = f->spoiled != 0 || words == NULL || strstr(kinds[kind].name, words) != NULL;
+    if (!is_wanted || (f->spoiled & BIT(node)) != 0 || loss_is_at(f, node) ||
+        ((all & SOME_LINKS) != 0 && (all & STORES_NOTHING) != 0)) {
         return;
     }
-    *traits |= kinds[kind].traits;
+    *traits = all;
     f->spoiled |= BIT(node);
     f->lasting[node] = (struct lasting){
         .kind = kind, .dice = (uint32_t)rng_next(&f->sim->rng), .reset_ms = f->sim->world->now_ms + STALL_MS};
@@ -192,15 +207,31 @@ void faults_spoil(struct faults *f)
     }
 }
 
+bool faults_can_last(const char *words)
+{
+    for (size_t i = 0; words[0] != '\0' && i < KINDS; i++) {
+        if (strstr(kinds[i].name, words) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint32_t faults_sound(const struct faults *f)
 {
+    return faults_serving(f) & ~f->spoiled;
+}
+
+uint32_t faults_serving(const struct faults *f)
+{
     const struct world *w = f->sim->world;
-    uint32_t sound = 0;
+    uint32_t serving = 0;
     for (uint32_t i = 1; i <= w->node_count; i++) {
         const struct host *h = &w->hosts[i];
-        sound |= h->up && node_is_voting(h->node) && !loss_is_at(f, i) ? BIT(i) : 0;
+        bool can = (f->spoiled & BIT(i)) == 0 || (kinds[f->lasting[i].kind].traits & SERVES) != 0;
+        serving |= can && h->up && node_is_voting(h->node) && !loss_is_at(f, i) ? BIT(i) : 0;
     }
-    return sound & ~f->spoiled;
+    return serving;
 }
 
 void lasting_turn(struct faults *f)

@@ -1,6 +1,7 @@
 /* forgetful.c - see forgetful.h. */
 #include "sim/forgetful.h"
 
+#include "front/detour.h"
 #include "shard/replica.h"
 #include "store/apply_internal.h"
 
@@ -15,6 +16,7 @@ static bool fence_is_off;
 static bool lease_is_off;
 static bool ttl_is_off;
 static bool cursor_is_off;
+static bool detour_is_off;
 
 void forgetful_set_lookup(bool off)
 {
@@ -71,6 +73,11 @@ void forgetful_set_cursor(bool off)
     cursor_is_off = off;
 }
 
+void forgetful_set_detour(bool off)
+{
+    detour_is_off = off;
+}
+
 /* The linker's names: __real_ is the store's own, __wrap_ is what everybody else calls.
  * NOLINTBEGIN(bugprone-reserved-identifier) */
 enum answers_verdict __real_answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
@@ -97,6 +104,8 @@ bool __real_locks_holds(const struct tree *locks, struct slice name, uint64_t to
 bool __wrap_locks_holds(const struct tree *locks, struct slice name, uint64_t token);
 uint64_t __real_apply_expires(const struct apply *a, const struct record *old, uint64_t ttl_ms);
 uint64_t __wrap_apply_expires(const struct apply *a, const struct record *old, uint64_t ttl_ms);
+uint32_t __real_detour_way(struct router *r, uint32_t shard);
+uint32_t __wrap_detour_way(struct router *r, uint32_t shard);
 void __real_apply_put(struct apply *a);
 void __wrap_apply_put(struct apply *a);
 void __real_state_scan(const struct state *s, struct slice prefix, struct slice from, state_visit_fn visit,
@@ -179,5 +188,10 @@ void __wrap_apply_put(struct apply *a)
     a->c = &shorter;
     __real_apply_put(a);
     a->c = asked;
+}
+
+uint32_t __wrap_detour_way(struct router *r, uint32_t shard)
+{
+    return detour_is_off ? 0 : __real_detour_way(r, shard);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

@@ -41,4 +41,7 @@ void forgetful_set_ttl(bool off);
 /* A page of a scan that goes on from a key leaves that one out. */
 void forgetful_set_cursor(bool off);
 
+/* A watch finds no way round a replica that is cut off from its leader. */
+void forgetful_set_detour(bool off);
+
 #endif

@@ -1,20 +1,23 @@
 /* main.c - dkv-sim: whole clusters under faults, one per seed, everything checked (oracle.h, crowd.h).
  *
- *   dkv-sim [--seed N] [--count K] [--without GUARD]... [--trace] [--history FILE] [--scenario FILE]...
+ *   dkv-sim [--seed N] [--count K] [--without GUARD]... [--lasting WORDS] [--trace] [--history FILE]
+ *           [--scenario FILE]...
  *
  * --without switches a guard of repl/core.h off (lib/seeds.c has their names), to see that its bug is found;
  * "rounds" lets a leader answer reads without asking the others; "lookup" lets shards take every copy of a
  * write for a new one, "answers" leaves the answers they remember out of snapshots; "session" lets reads pass
  * over their token, "cause" lets shards forget what they depend on, "age" lets replicas claim to be young;
  * "event", "compare", "fence" and "lease" cheat watchers, transactions and holders of locks; "cursor" lets
- * scans skip a key between two pages, "ttl" lets keys expire early (forgetful.h).
- * --history keeps what the clients saw, for dkvctl check. Scenarios: scenario.c; UPDATE=1 rewrites their
- * transcripts.
+ * scans skip a key between two pages, "ttl" lets keys expire early; "detour" leaves watchers at a replica
+ * that is cut off from its leader (forgetful.h). --lasting lets a fault last in every seed, one with those
+ * words in its name (faults_lasting.c). --history keeps what the clients saw, for dkvctl check. Scenarios:
+ * scenario.c; UPDATE=1 rewrites their transcripts.
  *
  * Last line: seeds=K bad=B applied=N crashes=N elections=N snapshots=N changes=N. Exit 0: bad=0. */
 #include "base/log.h"
 #include "base/mem.h"
 #include "lib/seeds.h"
+#include "sim/faults.h"
 #include "sim/forgetful.h"
 #include "sim/sim.h"
 
@@ -33,7 +36,7 @@ static const struct {
     {"age", forgetful_set_age},         {"event", forgetful_set_event},
     {"compare", forgetful_set_compare}, {"fence", forgetful_set_fence},
     {"lease", forgetful_set_lease},     {"ttl", forgetful_set_ttl},
-    {"cursor", forgetful_set_cursor},
+    {"cursor", forgetful_set_cursor},   {"detour", forgetful_set_detour},
 };
 
 struct arguments {
@@ -78,11 +81,12 @@ static bool main_parse(int argc, char **argv, struct arguments *a)
         bool fine = (strcmp(argv[i], "--seed") == 0 && seed_parse_number(value, &a->options.seed)) ||
                     (strcmp(argv[i], "--count") == 0 && seed_parse_number(value, &a->count)) ||
                     (strcmp(argv[i], "--without") == 0 && main_parse_without(value, &a->options)) ||
+                    (strcmp(argv[i], "--lasting") == 0 && faults_can_last(a->options.lasting = value)) ||
                     (strcmp(argv[i], "--history") == 0 && (a->options.history = value)[0] != '\0') ||
                     (strcmp(argv[i], "--scenario") == 0 && main_parse_scenario(value, a));
         if (!fine) {
-            fprintf(stderr, "usage: dkv-sim [--seed N] [--count K] [--without GUARD]... [--trace] "
-                            "[--history FILE] [--scenario FILE]...\n");
+            fprintf(stderr, "usage: dkv-sim [--seed N] [--count K] [--without GUARD]... [--lasting WORDS] "
+                            "[--trace] [--history FILE] [--scenario FILE]...\n");
             return false;
         }
         i++;

@@ -17,7 +17,17 @@
 #define UNSERVED_MS (SNAPSHOT_FETCH_STALL_MS + PACE_HOLD_MS)
 
 /* What a probe asks, in this order and then again; each until it is served. */
-enum step { STEP_CURSOR, STEP_PUT, STEP_EVENT, STEP_SESSION, STEP_BOUNDED, STEP_GET, STEPS };
+enum step {
+    STEP_CURSOR,
+    STEP_PUT,
+    STEP_EVENT,
+    STEP_SESSION,
+    STEP_BOUNDED,
+    STEP_GET,
+    STEP_SCAN,
+    STEP_LOCK,
+    STEPS
+};
 
 static const struct {
     const char *name;
@@ -29,6 +39,8 @@ static const struct {
     [STEP_SESSION] = {"session read", {.op = OP_GET, .consistency = READ_SESSION}},
     [STEP_BOUNDED] = {"bounded read", {.op = OP_GET, .consistency = READ_STALE, .max_stale_ms = CALL_MS}},
     [STEP_GET] = {"linearizable read", {.op = OP_GET}},
+    [STEP_SCAN] = {"scan", {.op = OP_SCAN}},
+    [STEP_LOCK] = {"lock", {.op = OP_LOCK, .ttl_ms = CALL_MS}}, /* never given back: its lease has to end */
 };
 
 struct probe {
@@ -36,7 +48,8 @@ struct probe {
     struct sim *sim;
     uint32_t node;
     uint32_t shard;
-    char key[24];
+    bool asks_all; /* its scans and watches are of all shards: each has a sound majority */
+    char key[32];
     enum step step;
     struct buf tokens[STEPS]; /* what each is asked with */
     uint64_t again_ms;        /* UINT64_MAX: it waits for an answer */
@@ -62,26 +75,31 @@ static void probe_find_key(struct probe *one, const struct ring *ring)
 {
     unsigned n = 0;
     do {
-        snprintf(one->key, sizeof one->key, "probe-%u", n++);
+        snprintf(one->key, sizeof one->key, "probe-%u-%u/", one->node, n++);
     } while (ring_find(ring, slice_str(one->key)) != one->shard);
 }
 
-struct probes *probes_new(struct sim *s, uint32_t sound)
+struct probes *probes_new(struct sim *s, uint32_t sound, uint32_t serving)
 {
     const struct world *w = s->world;
     const struct map *map = world_map(w);
     struct ring *ring = ring_new(map);
     struct probes *p = mem_zalloc(1, sizeof *p + sizeof p->all[0] * map->shard_count * w->node_count);
     ensure(ring != NULL && p != NULL);
+    uint32_t owed = 0;
     for (uint32_t i = 0; i < map->shard_count; i++) {
+        owed += probes_is_owed(&map->shards[i], sound);
         for (uint32_t node = 1; node <= w->node_count; node++) {
-            if ((sound & BIT(node)) != 0 && probes_is_owed(&map->shards[i], sound)) {
+            if ((serving & BIT(node)) != 0 && probes_is_owed(&map->shards[i], sound)) {
                 struct probe *one = &p->all[p->count++];
                 *one = (struct probe){
                     .sim = s, .node = node, .shard = map->shards[i].id, .served_ms = w->now_ms};
                 probe_find_key(one, ring);
             }
         }
+    }
+    for (size_t i = 0; i < p->count; i++) {
+        p->all[i].asks_all = owed == map->shard_count - 1;
     }
     ring_free(ring);
     return p;
@@ -121,11 +139,6 @@ static bool probe_meets_older(const struct probe *one)
 
 static bool probe_is_served(const struct probe *one, const struct reply *reply)
 {
-    const struct replica *here = world_replica(one->sim->world, one->node, one->shard);
-    bool is_cut_off = here != NULL && replica_status(here)->leader == 0;
-    if (steps[one->step].request.op == OP_WATCH && reply->err == DKV_UNAVAILABLE && is_cut_off) {
-        return true; /* a watch takes no detour: its client is told to ask another node */
-    }
     if (reply->err == DKV_UNSUPPORTED) {
         return one->step != STEP_PUT && one->step != STEP_GET && probe_meets_older(one);
     }
@@ -173,6 +186,8 @@ static void probe_turn(struct probe *one)
     one->call.request.token = buf_slice(&one->tokens[one->step]);
     one->call.request.want_token = one->step == STEP_PUT && !probe_meets_older(one);
     one->call.request.timeout_ms = CALL_MS;
+    one->call.request.by_prefix = one->asks_all && one->call.request.op == OP_WATCH;
+    one->call.request.shard = !one->asks_all && one->step == STEP_SCAN ? one->shard : 0;
     router_submit(w->hosts[one->node].router, &one->call);
 }
 

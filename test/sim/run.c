@@ -96,7 +96,7 @@ static struct probes *run_spoiled(struct sim *s)
 {
     faults_spoil(s->faults);
     run_for(s, WORLD_ELECTION_MS); /* those that were down start */
-    struct probes *probes = probes_new(s, faults_sound(s->faults));
+    struct probes *probes = probes_new(s, faults_sound(s->faults), faults_serving(s->faults));
     uint64_t end = s->world->now_ms + LASTING_MS;
     while (!probes_are_served(probes, end) && s->totals.outvoted == 0) {
         probes_turn(probes);
@@ -304,7 +304,7 @@ void sim_run(const struct sim_options *options, struct sim_totals *totals)
     while (s.world->now_ms < end + faults_still_ms(s.faults) && s.totals.outvoted == 0) {
         run_turn(&s, end + faults_still_ms(s.faults));
     }
-    struct probes *probes = rng_below(&s.rng, 2) == 0 ? run_spoiled(&s) : NULL;
+    struct probes *probes = rng_below(&s.rng, 2) == 0 || options->lasting != NULL ? run_spoiled(&s) : NULL;
     faults_heal(s.faults);
     run_judge(&s);
     tracers_free(s.tracers);

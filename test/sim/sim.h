@@ -11,6 +11,7 @@ struct sim_options {
     uint32_t guards_off; /* bits of enum core_guard */
     bool without_rounds; /* clients take a leader's word without a read round */
     bool trace;
+    const char *lasting; /* such a fault lasts, by a part of its name; NULL: any, in every other seed */
     const char *history; /* file for the clients' history; NULL: none */
 };
 

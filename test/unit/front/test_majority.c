@@ -1,6 +1,7 @@
 /* test_majority.c - a sound majority serves, whatever is wrong with the other node, in virtual time. */
 #include "base/log.h"
 #include "shard/node_disk.h"
+#include "shard/reconcile.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 #include "unit/front/watcher.h"
@@ -15,16 +16,27 @@ static uint32_t leader; /* at first */
 static uint32_t second;
 static uint32_t third;
 
-static void setup(void)
+static void find_roles(void)
+{
+    leader = world_leader(world, SHARD);
+    second = leader % 3 + 1;
+    third = second % 3 + 1;
+}
+
+static void setup_with(uint64_t floor)
 {
     log_set_level(LOG_ERROR);
     world = unstarted(3, 1);
-    world->floor.bytes = FLOOR;
+    world->floor.bytes = floor;
     world->piece_bytes = 0;
     net_sim_calm(world->net);
-    leader = world_leader(started(world), SHARD);
-    second = leader % 3 + 1;
-    third = second % 3 + 1;
+    started(world);
+    find_roles();
+}
+
+static void setup(void)
+{
+    setup_with(FLOOR);
 }
 
 static void teardown(void)
@@ -43,6 +55,12 @@ static dkv_err put_at(uint32_t node)
     struct request p = put("k", "v");
     ask(world, node, &p, &a);
     return a.reply.err;
+}
+
+static void replace(uint32_t node, struct asked *a)
+{
+    struct request q = {.op = OP_REPLACE, .key = slice_str(map_node(world->map, node)->name)};
+    ask(world, leader, &q, a);
 }
 
 /* Both followers have had a slow write just now, and say so for some seconds. */
@@ -135,6 +153,47 @@ START_TEST(a_disk_that_hangs_as_soon_as_it_is_elected_is_left)
 }
 END_TEST
 
+/* The follower that is tried first lacks few entries, but needs a snapshot for them. */
+START_TEST(a_disk_that_hangs_is_left_to_the_follower_that_can_catch_up)
+{
+    uint32_t behind = _i == 0 ? second : third;
+    uint32_t level = second + third - behind;
+    uint64_t last = status_at(behind)->last;
+    world_kill(world, behind, false);
+    while (status_at(leader)->whole <= last + 1) {
+        put_noise(world, leader, 1, 8000);
+    }
+    ck_assert_uint_lt(status_at(leader)->commit, last + RECONCILE_CLOSE);
+    world->hosts[leader].hangs = true;
+    world_start(world, behind);
+    pass_ms(world, 3 * HANG_MS);
+    ck_assert_uint_eq(world_leader(world, SHARD), level);
+}
+END_TEST
+
+/* Its journal still has room, and no floor tells it. It would lead on by the old map. */
+START_TEST(a_leader_without_room_for_the_map_leaves)
+{
+    struct asked a;
+    world_free(world);
+    setup_with(0);
+    ck_assert_int_eq(put_at(leader), DKV_OK);
+    memdisk_limit(world->hosts[leader].files, 0);
+    world_kill(world, third, false);
+    pass_ms(world, WORLD_ELECTION_MS);
+    replace(third, &a); /* its answer may be late: who leads group 0 waits for the map */
+    pass_ms(world, DISK_ASK_MS + DISK_PAUSE_MS);
+    uint64_t epoch = node_map(world->hosts[second].node)->epoch;
+    ck_assert_uint_lt(node_map(world->hosts[leader].node)->epoch, epoch);
+    ck_assert(node_disk_health(world->hosts[leader].node) == DISK_FULL);
+    ck_assert_uint_eq(world_leader(world, SHARD), second);
+    memdisk_limit(world->hosts[leader].files, UINT64_MAX);
+    pass_ms(world, 5000);
+    ck_assert(node_disk_health(world->hosts[leader].node) == DISK_WELL);
+    ck_assert_uint_eq(node_map(world->hosts[leader].node)->epoch, epoch);
+}
+END_TEST
+
 /* There and back over both links takes more than a quarter of an election timeout. */
 START_TEST(a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_one)
 {
@@ -147,33 +206,217 @@ START_TEST(a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_on
 }
 END_TEST
 
-/* Silence would keep the watcher there. Its cursor is of the leader, from before the trouble or after. */
-START_TEST(a_watcher_is_sent_away_by_a_replica_that_is_left_behind)
+/* ---- watches ------------------------------------------------------------------------------------------ */
+
+enum trouble { FULL_DISK, CUT_FROM_LEADER, CUT_FROM_ALL };
+
+/* The third node's replica applies no more. */
+static void begin_trouble(enum trouble trouble)
 {
-    bool is_full = _i % 2 == 0;
-    bool is_ahead = _i / 2 == 0;
-    struct watcher watcher;
-    watcher_init(&watcher, world, "k", false);
-    ck_assert_int_eq(watcher_poll(&watcher, leader), DKV_OK);
-    if (is_full) {
+    if (trouble == FULL_DISK) {
         memdisk_limit(world->hosts[third].disk, 0);
+    } else if (trouble == CUT_FROM_LEADER) {
+        cut_link(world, leader, third, true);
     } else {
         cut_off(world, third, true);
     }
     put_noise(world, leader, 100, 4000);
-    if (is_ahead) {
-        watcher_fini(&watcher);
-        watcher_init(&watcher, world, "k", false);
-        ck_assert_int_eq(watcher_poll(&watcher, leader), DKV_OK);
-    }
-    ck_assert_int_eq(put_at(leader), DKV_OK);
+}
+
+/* One who has got a cursor from that node. */
+static void watch_from(struct watcher *w, uint32_t node)
+{
+    watcher_init(w, world, "w", true);
+    ck_assert_int_eq(watcher_poll(w, node), DKV_OK);
+}
+
+/* The cursor is from before the trouble, or from after it: of the leader, or of the node in trouble. */
+START_TEST(a_watch_goes_round_a_replica_that_is_left_behind)
+{
+    char said[512];
+    struct watcher before;
+    struct watcher ahead;
+    struct watcher here;
+    struct watcher *all[] = {&before, &ahead, &here};
+    watch_from(&before, leader);
+    begin_trouble(_i);
     pass_ms(world, 3 * WORLD_ELECTION_MS);
-    ck_assert_int_eq(watcher_poll(&watcher, third), DKV_UNAVAILABLE);
-    memdisk_limit(world->hosts[third].disk, UINT64_MAX);
-    cut_off(world, third, false);
+    watch_from(&ahead, leader);
+    watch_from(&here, third);
+    do_put(world, leader, "w", "1");
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert_int_eq(watcher_poll(all[i], third), DKV_OK);
+        ck_assert_str_eq(watcher_said(all[i], said), "PUT w=1 v1\n");
+        for (unsigned quiet = 0; quiet < 20; quiet++) { /* a way round does not count for so long */
+            all[i]->q.timeout_ms = 10 + 150 * quiet;
+            ck_assert_int_eq(watcher_poll(all[i], third), DKV_OK);
+        }
+        watcher_fini(all[i]);
+    }
+    ck_assert(node_is_left_behind(world->hosts[third].node, SHARD));
+}
+END_TEST
+
+START_TEST(a_poll_that_waits_already_goes_round_too)
+{
+    char said[512];
+    struct watcher w;
+    watch_from(&w, third);
+    w.q.timeout_ms = 30000;
+    watcher_begin(&w, third);
+    begin_trouble(_i);
+    do_put(world, leader, "w", "1");
+    pass_ms(world, 4 * WORLD_ELECTION_MS);
+    ck_assert_str_eq(watcher_said(&w, said), "PUT w=1 v1\n");
+    watcher_fini(&w);
+}
+END_TEST
+
+/* It lacks what was just acknowledged, for longer than a start may wait; and that is not shown. */
+START_TEST(a_watch_starts_at_a_replica_that_lags)
+{
+    char said[512];
+    struct watcher w;
+    world->hosts[third].hangs = true;
+    while (status_at(third)->last + 2 > status_at(leader)->commit) {
+        put_noise(world, leader, 1, 4000);
+    }
+    do_put(world, leader, "w", "1");
+    ck_assert(!node_is_left_behind(world->hosts[third].node, SHARD));
+    watcher_init(&w, world, "w", true);
+    w.q.timeout_ms = WORLD_ELECTION_MS / 2;
+    ck_assert_int_eq(watcher_poll(&w, third), DKV_OK);
+    ck_assert_uint_lt(status_at(third)->applied, status_at(leader)->commit);
+    world->hosts[third].hangs = false;
+    do_put(world, leader, "w", "2");
+    w.q.timeout_ms = 10 * WORLD_ELECTION_MS;
+    ck_assert_int_eq(watcher_poll(&w, third), DKV_OK);
+    ck_assert_str_eq(watcher_said(&w, said), "PUT w=2 v2\n");
+    watcher_fini(&w);
+}
+END_TEST
+
+/* As a node without a replica would ask it. */
+START_TEST(a_watch_of_another_node_starts_at_a_replica_with_a_full_disk)
+{
+    struct watcher w;
+    begin_trouble(FULL_DISK);
+    pass_ms(world, 3 * WORLD_ELECTION_MS);
+    ck_assert(node_is_left_behind(world->hosts[third].node, SHARD));
+    watcher_init(&w, world, "w", true);
+    w.q.forwarded = true;
+    ck_assert_int_eq(watcher_poll(&w, third), DKV_OK);
+    watcher_fini(&w);
+}
+END_TEST
+
+/* It cannot confirm an index: it asks in the name of voters that are no more. */
+START_TEST(a_watch_starts_at_a_replica_that_has_missed_a_replacement)
+{
+    struct asked a;
+    struct watcher w;
+    world_free(world);
+    world = started(world_new(7, 5, 5, 1));
+    find_roles();
+    begin_trouble(FULL_DISK);
+    world_kill(world, second, false);
+    pass_ms(world, 3 * WORLD_ELECTION_MS);
+    replace(second, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    pass_ms(world, 10 * WORLD_ELECTION_MS);
+    watch_from(&w, third);
+    watcher_fini(&w);
+}
+END_TEST
+
+/* One put is more, for all of them, than watches may have on a link. */
+START_TEST(many_watchers_that_go_round_do_not_overfill_the_link)
+{
+    enum { WATCHERS = 60 };
+    static struct watcher all[WATCHERS];
+    static char value[LINK_WATCH_BYTES / WATCHERS * 3 / 2];
+    memset(value, 'v', sizeof value - 1);
+    world_free(world);
+    world = running_large(3, 1);
+    find_roles();
+    cut_link(world, leader, third, true);
+    pass_ms(world, 3 * WORLD_ELECTION_MS);
+    for (size_t i = 0; i < WATCHERS; i++) {
+        watch_from(&all[i], leader);
+        all[i].q.timeout_ms = 30000;
+        watcher_begin(&all[i], third);
+    }
+    pass_ms(world, WORLD_ELECTION_MS);
+    struct asked a;
+    uint64_t most = 0;
+    ask_begin(world, leader, put("w", value), &a);
+    for (size_t i = 0; i < WATCHERS; i++) {
+        while (all[i].asked) {
+            world_step(world, world->now_ms + 1);
+            uint64_t backlog = peers_backlog(node_peers(world->hosts[second].node), third);
+            most = backlog > most ? backlog : most;
+        }
+        ck_assert_uint_eq(all[i].n, 1);
+        watcher_fini(&all[i]);
+    }
+    ck_assert_uint_gt(most, LINK_READS_BYTES);
+    ck_assert_uint_lt(most, LINK_WATCH_BYTES + 2 * sizeof value);
+}
+END_TEST
+
+/* Every poll has an event of the busy shard, and none fails. */
+START_TEST(a_shard_that_is_left_behind_is_heard_beside_a_busy_one)
+{
+    char keys[2][16];
+    struct watcher w;
+    world_free(world);
+    world = running(3, 2);
+    net_sim_calm(world->net);
+    uint32_t leaders[] = {world_leader(world, 1), world_leader(world, 2)};
+    watcher_init(&w, world, "", true);
+    ck_assert_int_eq(watcher_poll(&w, leaders[1]), DKV_OK);
+    cut_link(world, leaders[0], leaders[1], true);
+    do_put(world, leaders[0], key_in(world, 1, keys[0]), "v");
+    for (uint64_t end = world->now_ms + 4 * WORLD_ELECTION_MS; world->now_ms < end;) {
+        do_put(world, leaders[1], key_in(world, 2, keys[1]), "v");
+        ck_assert_int_eq(watcher_poll(&w, leaders[1]), DKV_OK);
+    }
+    ck_assert_uint_ne(w.last[1], 0);
+    ck_assert(node_is_left_behind(world->hosts[leaders[1]].node, 1));
+    watcher_fini(&w);
+}
+END_TEST
+
+/* Silence would keep the watcher there. Its cursor is of the leader, from before the trouble or after. The
+ * node is cut off, or its way round leads to a replica that is left behind as well. */
+START_TEST(a_watcher_is_sent_away_where_no_way_leads_round)
+{
+    bool is_alone = _i % 2 == 0;
+    bool is_ahead = _i / 2 == 0;
+    struct watcher w;
+    watch_from(&w, leader);
+    if (is_alone) {
+        begin_trouble(CUT_FROM_ALL);
+    } else {
+        memdisk_limit(world->hosts[second].disk, 0);
+        put_noise(world, leader, 100, 4000);
+        cut_link(world, leader, third, true);
+    }
+    if (is_ahead) {
+        watcher_fini(&w);
+        watch_from(&w, leader);
+    }
+    pass_ms(world, 3 * WORLD_ELECTION_MS);
+    for (unsigned i = 0; i < 5; i++) {
+        ck_assert_int_eq(watcher_poll(&w, third), DKV_UNAVAILABLE);
+    }
+    w.q.timeout_ms = 20000; /* all is well again before its end */
+    watcher_begin(&w, third);
     pass_ms(world, 5000);
-    ck_assert_int_ne(watcher_poll(&watcher, third), DKV_UNAVAILABLE);
-    watcher_fini(&watcher);
+    memdisk_limit(world->hosts[second].disk, UINT64_MAX);
+    cut_off(world, third, false);
+    ck_assert_int_ne(watcher_wait(&w), DKV_UNAVAILABLE);
+    watcher_fini(&w);
 }
 END_TEST
 
@@ -187,8 +430,17 @@ Suite *majority_suite(void)
     tcase_add_test(t, a_disk_that_hangs_is_left_for_a_slow_one);
     tcase_add_loop_test(t, leaders_stay_where_most_disks_hang, 2, 4);
     tcase_add_test(t, a_disk_that_hangs_as_soon_as_it_is_elected_is_left);
+    tcase_add_loop_test(t, a_disk_that_hangs_is_left_to_the_follower_that_can_catch_up, 0, 2);
+    tcase_add_test(t, a_leader_without_room_for_the_map_leaves);
     tcase_add_test(t, a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_one);
-    tcase_add_loop_test(t, a_watcher_is_sent_away_by_a_replica_that_is_left_behind, 0, 4);
+    tcase_add_loop_test(t, a_watch_goes_round_a_replica_that_is_left_behind, FULL_DISK, CUT_FROM_ALL);
+    tcase_add_loop_test(t, a_poll_that_waits_already_goes_round_too, FULL_DISK, CUT_FROM_ALL);
+    tcase_add_test(t, a_watch_starts_at_a_replica_that_lags);
+    tcase_add_test(t, a_watch_of_another_node_starts_at_a_replica_with_a_full_disk);
+    tcase_add_test(t, a_watch_starts_at_a_replica_that_has_missed_a_replacement);
+    tcase_add_test(t, many_watchers_that_go_round_do_not_overfill_the_link);
+    tcase_add_test(t, a_shard_that_is_left_behind_is_heard_beside_a_busy_one);
+    tcase_add_loop_test(t, a_watcher_is_sent_away_where_no_way_leads_round, 0, 4);
     suite_add_tcase(s, t);
     return s;
 }

@@ -441,7 +441,7 @@ START_TEST(a_busy_shard_keeps_no_other_from_being_heard)
 }
 END_TEST
 
-START_TEST(a_watch_from_another_node_starts_again_when_its_read_was_refused)
+START_TEST(a_watch_from_another_node_starts_again_when_its_read_was_canceled)
 {
     struct world *w = running(3, 1);
     uint32_t leader = world_leader(w, 1);
@@ -453,7 +453,7 @@ START_TEST(a_watch_from_another_node_starts_again_when_its_read_was_refused)
     watcher_begin(&one, node);
     pass_ms(w, 20);
     ck_assert(one.asked);
-    replica_refuse_reads(node_replica(w->hosts[node].node, 1));
+    replica_cancel_reads(node_replica(w->hosts[node].node, 1));
     net_sim_cut(w->net, node, leader, false);
     ck_assert_int_eq(watcher_wait(&one), DKV_OK);
     ck_assert_uint_gt(one.cursor.len, 0);
@@ -750,7 +750,7 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_short_poll_does_not_leave_a_replica_that_answers_for_one_that_is_frozen);
     tcase_add_test(t, a_node_that_stops_answers_its_watchers);
     tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
-    tcase_add_test(t, a_watch_from_another_node_starts_again_when_its_read_was_refused);
+    tcase_add_test(t, a_watch_from_another_node_starts_again_when_its_read_was_canceled);
     tcase_add_test(t, no_watch_gets_more_than_it_asked_for_of_what_another_one_left);
     tcase_add_test(t, what_a_watch_leaves_behind_counts_as_waiting_until_it_is_gone);
     tcase_add_test(t, every_write_is_seen_once_and_in_order_while_nodes_and_links_come_and_go);

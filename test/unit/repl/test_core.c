@@ -243,6 +243,29 @@ START_TEST(a_standby_forgets_a_leader_it_has_not_heard_of) /* G14, B7 */
 }
 END_TEST
 
+static bool storing_follower_names_a_silent_leader(uint32_t guards_off)
+{
+    struct bench b;
+    struct core_status status;
+    struct entry never_stored = command(2);
+    bench_start(&b, 2, 1, "1V2V3V", guards_off);
+    receive(&b, 3, 2, append(1, 1, 1, &never_stored, 1));
+    tick_after(&b, 2 * ELECTION_MS - 1);
+    core_status(b.core, &status);
+    ck_assert_uint_eq(status.leader, 3);
+    tick_after(&b, 1);
+    core_status(b.core, &status);
+    bench_end(&b);
+    return status.leader != 0;
+}
+
+START_TEST(a_follower_that_still_stores_does_not_name_a_silent_leader) /* B26 */
+{
+    ck_assert(!storing_follower_names_a_silent_leader(0));
+    ck_assert(bug_shows(storing_follower_names_a_silent_leader, GUARD_LONG_SILENT));
+}
+END_TEST
+
 static bool stale_append_is_acknowledged(uint32_t guards_off)
 {
     struct bench b;
@@ -570,6 +593,7 @@ static TCase *guards_case(void)
     tcase_add_test(t, a_denied_pre_vote_tells_the_candidate_the_higher_term);
     tcase_add_test(t, a_standby_votes_when_it_is_asked);
     tcase_add_test(t, a_standby_forgets_a_leader_it_has_not_heard_of);
+    tcase_add_test(t, a_follower_that_still_stores_does_not_name_a_silent_leader);
     tcase_add_test(t, an_append_of_an_old_term_is_never_acknowledged);
     tcase_add_test(t, nothing_commits_on_the_word_of_a_phantom);
     tcase_add_test(t, a_sole_voter_starts_in_a_new_term);
