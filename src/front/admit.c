@@ -21,6 +21,10 @@ bool admit_level(struct router_call *call)
     if (level >= MAP_LEVEL_COMMANDS_2 || !request_is_new(&call->request)) {
         return true;
     }
+    if (call->request.forwarded) { /* by a node with a newer map: it asks another one, or again */
+        router_fail(call, DKV_NOT_LEADER, NULL);
+        return false;
+    }
     struct buf why = {0};
     buf_printf(&why, "this needs all nodes to run a version of feature level %u: the cluster is at level %u",
                MAP_LEVEL_COMMANDS_2, level);

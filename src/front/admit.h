@@ -10,7 +10,8 @@
 /* Answer with err and that sentence, which is finished. */
 void admit_refuse(struct router_call *call, dkv_err err, struct buf *why);
 
-/* The cluster's feature level: of all that an older node would take for something else. */
+/* The cluster's feature level: of all that an older node would take for something else. What was passed on is
+ * DKV_NOT_LEADER, and names a leader: so find the shard of a write first. */
 bool admit_level(struct router_call *call);
 
 /* --max-key and --max-value: of what may add a key, at every node it passes. Bodies are checked ones. */

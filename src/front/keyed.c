@@ -199,7 +199,7 @@ void keyed_go(struct router_call *call)
 
 void keyed_route(struct router_call *call)
 {
-    if (admit_level(call) && place_find(call) && admit_sizes(call) && outage_admit(call) &&
+    if (place_find(call) && admit_level(call) && admit_sizes(call) && outage_admit(call) &&
         finds_admit(call)) {
         keyed_go(call);
     }

@@ -260,7 +260,7 @@ static void many_split(struct router_call *call)
 void many_route(struct router_call *call)
 {
     bool one = false;
-    if (!reads_take_token(call) || !admit_level(call) || !place_find_many(call, &one) || !admit_sizes(call)) {
+    if (!reads_take_token(call) || !place_find_many(call, &one) || !admit_level(call) || !admit_sizes(call)) {
         return;
     }
     if (call->request.shard != 0 && (!one || call->shard != call->request.shard)) {

@@ -88,7 +88,7 @@ static void pieces_hold(struct router_call *call)
 static void pieces_on_forwarded(struct forward *f, const struct reply *reply)
 {
     struct router_call *call = CONTAINER(f, struct router_call, forward);
-    if (reply->err == DKV_UNAVAILABLE) {
+    if (reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER) {
         pieces_hold(call);
     } else {
         router_answer_as(call, reply);

@@ -33,7 +33,7 @@ struct watch_part {
     struct token_place place;
     dkv_err err;       /* why nothing was heard of it; DKV_OK: it was */
     bool asked;        /* another node was, in this watch */
-    uint64_t round_ms; /* that failed: a replica here is not passed over again before then */
+    uint64_t round_ms; /* that failed: this watch passes a replica here over no sooner */
     unsigned attempts;
     uint32_t n; /* events of the answer that are from the replica here */
     size_t bytes;

@@ -194,6 +194,30 @@ START_TEST(a_leader_without_room_for_the_map_leaves)
 }
 END_TEST
 
+/* The last node is upgraded while the disk of the replica that it asks first hangs. */
+START_TEST(a_node_that_cannot_adopt_a_new_feature_level_is_passed_over)
+{
+    struct asked a;
+    struct request p = put("k", "v");
+    p.ttl_ms = 1000;
+    world_free(world);
+    world = unstarted(5, 1);
+    world_set_level(world, MAP_LEVEL_LEAST);
+    world->hosts[5].level = MAP_LEVEL_LEAST;
+    started(world);
+    find_roles();
+    world->hosts[leader].hangs = true;
+    ck_assert_int_eq(put_at(second), DKV_OK);
+    world_kill(world, 5, false);
+    world->hosts[5].level = 0;
+    world_start(world, 5);
+    pass_ms(world, 5000);
+    ck_assert_uint_eq(node_map(world->hosts[leader].node)->feature_level, MAP_LEVEL_LEAST);
+    ask(world, 5, &p, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+}
+END_TEST
+
 /* There and back over both links takes more than a quarter of an election timeout. */
 START_TEST(a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_one)
 {
@@ -432,6 +456,7 @@ Suite *majority_suite(void)
     tcase_add_test(t, a_disk_that_hangs_as_soon_as_it_is_elected_is_left);
     tcase_add_loop_test(t, a_disk_that_hangs_is_left_to_the_follower_that_can_catch_up, 0, 2);
     tcase_add_test(t, a_leader_without_room_for_the_map_leaves);
+    tcase_add_test(t, a_node_that_cannot_adopt_a_new_feature_level_is_passed_over);
     tcase_add_test(t, a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_one);
     tcase_add_loop_test(t, a_watch_goes_round_a_replica_that_is_left_behind, FULL_DISK, CUT_FROM_ALL);
     tcase_add_loop_test(t, a_poll_that_waits_already_goes_round_too, FULL_DISK, CUT_FROM_ALL);
