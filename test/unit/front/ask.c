@@ -163,6 +163,11 @@ struct request get(const char *key, enum consistency consistency)
         .op = OP_GET, .key = slice_str(key), .consistency = consistency, .timeout_ms = 3000};
 }
 
+struct request replacement(const char *node)
+{
+    return (struct request){.op = OP_REPLACE, .key = slice_str(node), .timeout_ms = 3000};
+}
+
 const char *key_in(const struct world *w, uint32_t shard, char key[16])
 {
     const struct host *up = &w->hosts[1];

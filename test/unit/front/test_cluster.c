@@ -10,11 +10,6 @@
 
 #define KEYS 40u
 
-static struct request replace(const char *node)
-{
-    return (struct request){.op = OP_REPLACE, .key = slice_str(node), .timeout_ms = 3000};
-}
-
 static struct request transfer(uint32_t shard, const char *node)
 {
     return (struct request){.op = OP_TRANSFER, .shard = shard, .key = slice_str(node), .timeout_ms = 3000};
@@ -273,7 +268,7 @@ START_TEST(a_node_whose_disk_was_lost_comes_back_with_all_data)
     world_kill(w, 3, true);
     world_wipe(w, 3);
     pass_ms(w, 2000);
-    struct request r = replace("n3");
+    struct request r = replacement("n3");
     ask(w, 2, &r, &a);
     ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
     ck_assert_uint_eq(world_map(w)->epoch, 2);
@@ -296,7 +291,7 @@ END_TEST
 START_TEST(a_replacement_answered_at_its_deadline_names_the_epoch_of_the_new_map)
 {
     struct world *w = running(3, 1);
-    struct request r = replace("n3");
+    struct request r = replacement("n3");
     struct asked a;
     world_kill(w, 3, true);
     pass_ms(w, 2000);
@@ -313,7 +308,7 @@ END_TEST
 START_TEST(a_replica_that_is_being_filled_is_not_read_until_it_votes)
 {
     struct world *w = running(3, 1);
-    struct request r = replace("n3");
+    struct request r = replacement("n3");
     struct asked a;
     struct members m;
     uint64_t index = 0;
@@ -353,7 +348,7 @@ START_TEST(a_node_can_be_given_up_again_and_again)
         world_kill(w, 2, true);
         world_wipe(w, 2);
         pass_ms(w, 2000);
-        struct request r = replace("n2");
+        struct request r = replacement("n2");
         ask(w, 1, &r, &a);
         ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
         world_start(w, 2);
@@ -380,7 +375,7 @@ START_TEST(the_directory_a_node_had_before_it_was_given_up_is_refused)
     put_keys(w, 1, "v");
     world_kill(w, 3, false); /* the disk is well, but the operator thinks it lost */
     pass_ms(w, 2000);
-    struct request r = replace("n3");
+    struct request r = replacement("n3");
     ask(w, 1, &r, &a);
     ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
     world_start(w, 3);
@@ -399,8 +394,8 @@ START_TEST(a_node_is_not_given_up_while_it_is_up_or_others_are_missing)
 {
     struct world *w = running(3, 2);
     struct asked a;
-    struct request third = replace("n3");
-    struct request nobody = replace("n7");
+    struct request third = replacement("n3");
+    struct request nobody = replacement("n7");
     ask(w, 1, &third, &a);
     ck_assert_int_eq(a.reply.err, DKV_BAD_REQUEST);
     ck_assert_msg(strstr(a.detail, "node n3 is up") != NULL, "%s", a.detail);
@@ -430,7 +425,7 @@ START_TEST(a_node_is_given_up_at_any_moment_of_a_hand_over)
     uint32_t shard = (uint32_t)_i;
     for (unsigned after_ms = 0; after_ms < 40; after_ms++) {
         struct world *w = running(3, 1);
-        struct request r = replace("n3");
+        struct request r = replacement("n3");
         struct asked a;
         world_kill(w, 3, false);
         pass_ms(w, 2000);
@@ -455,7 +450,7 @@ START_TEST(the_only_replica_of_a_shard_is_not_given_up)
     pass_ms(w, 3000);
     world_kill(w, 2, false);
     pass_ms(w, 2000);
-    struct request r = replace("n2");
+    struct request r = replacement("n2");
     ask(w, 1, &r, &a);
     ck_assert_int_eq(a.reply.err, DKV_BAD_REQUEST);
     ck_assert_msg(strstr(a.detail, "only replica") != NULL, "%s", a.detail);
@@ -472,7 +467,7 @@ START_TEST(a_replacement_goes_on_whoever_crashes)
         world_kill(w, 3, true);
         world_wipe(w, 3);
         pass_ms(w, 2000);
-        struct request r = replace("n3");
+        struct request r = replacement("n3");
         ask(w, 3 - victim, &r, &a);
         ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
         world_start(w, 3);

@@ -59,7 +59,7 @@ static dkv_err put_at(uint32_t node)
 
 static void replace(uint32_t node, struct asked *a)
 {
-    struct request q = {.op = OP_REPLACE, .key = slice_str(map_node(world->map, node)->name)};
+    struct request q = replacement(map_node(world->map, node)->name);
     ask(world, leader, &q, a);
 }
 

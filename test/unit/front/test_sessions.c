@@ -736,7 +736,7 @@ START_TEST(a_token_of_a_newer_map_costs_a_quorum_until_that_is_here)
     ck_assert_str_eq(r.a.value, "v");
     ck_assert_int_eq(r.a.reply.consistency, READ_LINEARIZABLE);
     reader_put(&r, node, "k", "w");
-    struct request replace = {.op = OP_REPLACE, .key = slice_str("n3"), .timeout_ms = 3000};
+    struct request replace = replacement("n3");
     ask(r.w, 3 - node, &replace, &r.a);
     ck_assert_msg(r.a.reply.err == DKV_OK, "%s", r.a.detail);
     pass_ms(r.w, 100);

@@ -45,7 +45,8 @@ START_TEST(a_replacement_that_is_far_away_becomes_a_voter)
     world_kill(world, 3, true);
     world_wipe(world, 3);
     pass_ms(world, 5000);
-    ask(world, 1, &(struct request){.op = OP_REPLACE, .key = slice_str("n3"), .timeout_ms = 3000}, &a);
+    struct request replace = replacement("n3");
+    ask(world, 1, &replace, &a);
     ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
     net_sim_move(world->net, 3, 40);
     keep_writing(&p, 40, 200);
