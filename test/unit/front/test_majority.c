@@ -430,6 +430,9 @@ START_TEST(a_watcher_is_sent_away_where_no_way_leads_round)
         watcher_fini(&w);
         watch_from(&w, leader);
     }
+    if (is_alone) {
+        do_put(world, leader, "w", "1"); /* else no majority stores */
+    }
     pass_ms(world, 3 * WORLD_ELECTION_MS);
     for (unsigned i = 0; i < 5; i++) {
         ck_assert_int_eq(watcher_poll(&w, third), DKV_UNAVAILABLE);
