@@ -34,7 +34,8 @@
 #define EVENTS_BYTES_MAX (4u << 20)   /* but of one no more than this, */
 #define EVENTS_BYTES_MIN (512u << 10) /* nor less */
 #define WATCH_EVENTS_MAX SCAN_KEYS_MAX
-#define WATCH_PARTS_MAX  (NODE_PENDING_MAX / 2) /* shards waited for at a node, for a watch or none */
+#define WATCH_PARTS_MAX  (NODE_PENDING_MAX / 2) /* shards waited for at a node, over all watches */
+#define WATCH_ASKS_MAX   WATCH_PARTS_MAX        /* questions to other nodes, for a watch or none */
 #define SHARD_LOCKS_MAX  65536u                 /* of a shard */
 #define LOCKS_FEW        1024u                  /* given also over --max-memory; each shard has its part */
 #define LOCK_TTL_MS_MAX  3600000u

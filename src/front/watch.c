@@ -38,7 +38,7 @@ void watches_fini(struct watches *ws)
 {
     ensure(list_empty(&ws->waiting));
     ensure(list_empty(&ws->parked));
-    ensure(ws->parts == 0);
+    ensure(ws->parts == 0 && ws->asks == 0);
 }
 
 /* ---- answering ---------------------------------------------------------------------------------------- */
@@ -680,7 +680,8 @@ static void watch_begin(struct router_call *call, uint32_t shard, struct token *
     }
     struct watches *ws = &call->router->watches;
     uint32_t parts = shard != 0 ? 1 : node_map(router_node(call->router))->shard_count - 1;
-    struct watch *w = ws->parts + parts > WATCH_PARTS_MAX ? NULL : watch_new(call, parts);
+    bool fits = ws->parts + parts <= WATCH_PARTS_MAX && ws->asks < WATCH_ASKS_MAX;
+    struct watch *w = fits ? watch_new(call, parts) : NULL;
     if (w == NULL) {
         token_fini(cursor);
         router_fail(call, DKV_LIMIT, "too many watches wait at this node: ask another one");

@@ -21,8 +21,9 @@
  * What is asked of another node goes on when the watch is answered by a different shard: it is parked, and
  * the next watch that wants the same, and no less of it, takes it over, with its answer if that has come. So
  * a poll costs another node one request at most, and no shard waits behind a busier one. What is parked lives
- * two seconds with its answer and about as long without, is bounded in bytes, and counts as a shard waited
- * for: a client that asks and leaves, again and again, is refused in the end. */
+ * two seconds with its answer and about as long without, and is bounded in bytes. Questions have a bound
+ * of their own, parked or not: the next poll of a watcher does not count twice what it is about to take over,
+ * and a client that asks and leaves, again and again, is refused in the end. */
 #ifndef DKV_FRONT_WATCH_H
 #define DKV_FRONT_WATCH_H
 
@@ -39,7 +40,8 @@ struct watches {
     size_t credit;       /* of this turn, in bytes read or what takes as long */
     struct link parked;  /* asked of other nodes, for nobody */
     uint64_t parked_bytes;
-    uint64_t parts;   /* shards waited for, over all watches, and what is parked */
+    uint64_t parts;   /* shards waited for, over all watches */
+    uint64_t asks;    /* questions to other nodes, for a watch or parked */
     uint64_t look_ms; /* when to look for deadlines and lost replicas; UINT64_MAX: nothing waits */
     uint32_t turn;    /* which shard comes first in the next answer, so that each does in its turn */
 };

@@ -33,7 +33,7 @@ static void ask_free(struct watch_ask *ask)
 {
     struct watches *ws = &ask->router->watches;
     list_remove(&ask->link);
-    ws->parts -= ask->part == NULL ? 1 : 0;
+    ws->asks--;
     ws->parked_bytes -= ask->answered ? ask->body.len : 0;
     buf_fini(&ask->key);
     buf_fini(&ask->token);
@@ -115,10 +115,12 @@ static bool ask_send(struct watch_ask *ask, struct watch_part *part, uint32_t no
 static struct watch_ask *ask_new(struct watch_part *part)
 {
     const struct watch *w = part->watch;
-    struct watch_ask *ask = mem_zalloc(1, sizeof *ask);
+    struct watches *ws = &w->call->router->watches;
+    struct watch_ask *ask = ws->asks < WATCH_ASKS_MAX ? mem_zalloc(1, sizeof *ask) : NULL;
     if (ask == NULL) {
         return NULL;
     }
+    ws->asks++;
     ask->router = w->call->router;
     ask->part = part;
     ask->shard = part->shard;
@@ -175,7 +177,6 @@ void watch_ask(struct watch_part *part, uint32_t node)
     }
     if (ask != NULL) {
         list_remove(&ask->link);
-        ask->router->watches.parts--; /* it is the watch that counts now */
         ask->part = part;
     } else {
         ask = ask_new(part);
@@ -196,7 +197,6 @@ void watch_ask_park(struct watch_part *part)
     ask->part = NULL;
     ask->since_ms = router_now(ask->router);
     list_push(&ask->router->watches.parked, &ask->link);
-    ask->router->watches.parts++;
     part->ask = NULL;
     part->state = PART_IDLE;
 }

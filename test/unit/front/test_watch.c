@@ -22,20 +22,6 @@ static void do_delete(struct world *w, uint32_t node, const char *key)
     said_fini(&s);
 }
 
-/* A key of a shard with a replica at that node, and one of a shard without. */
-static void find_keys(struct world *w, uint32_t node, char here[16], char elsewhere[16])
-{
-    struct node *n = w->hosts[node].node;
-    here[0] = '\0';
-    elsewhere[0] = '\0';
-    for (int i = 0; here[0] == '\0' || elsewhere[0] == '\0'; i++) {
-        char key[16];
-        snprintf(key, sizeof key, "key%d", i);
-        bool has = node_replica(n, ring_find(node_ring(n), slice_str(key))) != NULL;
-        snprintf(has ? here : elsewhere, 16, "%s", key);
-    }
-}
-
 /* Five nodes, three replicas a shard: every node is a stranger to some shards. */
 START_TEST(a_watch_shows_what_comes_after_its_first_answer_at_every_node)
 {
@@ -423,7 +409,7 @@ START_TEST(a_busy_shard_keeps_no_other_from_being_heard)
     char quiet[16];
     struct watcher one;
     uint32_t node = 1;
-    find_keys(w, node, busy, quiet); /* one that lives at the node, and one that does not */
+    find_here_and_elsewhere(w, node, busy, quiet); /* one that lives at the node, and one that does not */
     watcher_init(&one, w, "", true);
     one.q.limit = 1;
     ck_assert_int_eq(watcher_poll(&one, node), DKV_OK);
@@ -473,7 +459,7 @@ START_TEST(no_watch_gets_more_than_it_asked_for_of_what_another_one_left)
     char here[16];
     char elsewhere[16];
     char text[128];
-    find_keys(w, 1, here, elsewhere);
+    find_here_and_elsewhere(w, 1, here, elsewhere);
     snprintf(text, sizeof text, "| put %s 1, put %s 2, put %s 3 |", elsewhere, elsewhere, elsewhere);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct watcher one;
@@ -503,29 +489,29 @@ START_TEST(no_watch_gets_more_than_it_asked_for_of_what_another_one_left)
 }
 END_TEST
 
-START_TEST(what_a_watch_leaves_behind_counts_as_waiting_until_it_is_gone)
+START_TEST(what_a_watch_leaves_behind_counts_until_it_is_gone)
 {
     struct world *w = running(5, 4);
     const struct watches *ws = &w->hosts[1].router->watches;
     char here[16];
     char elsewhere[16];
     struct watcher one;
-    find_keys(w, 1, here, elsewhere);
+    find_here_and_elsewhere(w, 1, here, elsewhere);
     watcher_init(&one, w, elsewhere, false);
     ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
-    ck_assert_uint_eq(ws->parts, 0);
+    ck_assert_uint_eq(ws->asks, 0);
     for (uint32_t i = 0; i < 3; i++) { /* the second and third take over what the one before them left */
         watcher_begin(&one, 1);
         pass_ms(w, 100);
         ck_assert(one.asked);
-        ck_assert_uint_eq(ws->parts, 1);
+        ck_assert_uint_eq(ws->asks, 1);
         router_abandon(&one.call); /* its connection was closed */
         pass_ms(w, 100);
         ck_assert(!one.asked);
-        ck_assert_uint_eq(ws->parts, 1);
+        ck_assert_uint_eq(ws->asks, 1);
     }
     pass_ms(w, 5000);
-    ck_assert_uint_eq(ws->parts, 0);
+    ck_assert_uint_eq(ws->asks, 0);
     watcher_fini(&one);
     world_free(w);
 }
@@ -752,7 +738,7 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
     tcase_add_test(t, a_watch_from_another_node_starts_again_when_its_read_was_canceled);
     tcase_add_test(t, no_watch_gets_more_than_it_asked_for_of_what_another_one_left);
-    tcase_add_test(t, what_a_watch_leaves_behind_counts_as_waiting_until_it_is_gone);
+    tcase_add_test(t, what_a_watch_leaves_behind_counts_until_it_is_gone);
     tcase_add_test(t, every_write_is_seen_once_and_in_order_while_nodes_and_links_come_and_go);
     suite_add_tcase(s, t);
     return s;

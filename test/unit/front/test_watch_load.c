@@ -63,6 +63,73 @@ START_TEST(so_many_watches_wait_and_other_requests_are_served_all_the_same)
 }
 END_TEST
 
+/* They are all answered by a shard here, and ask again before the other nodes have answered. */
+START_TEST(as_many_watchers_as_fit_may_all_ask_again_where_shards_are_elsewhere)
+{
+    enum { SHARDS = 4, FIT = WATCH_PARTS_MAX / SHARDS };
+    struct world *w = running(5, SHARDS);
+    char here[16];
+    char elsewhere[16];
+    struct watcher first;
+    find_here_and_elsewhere(w, 1, here, elsewhere);
+    watcher_init(&first, w, "", true);
+    ck_assert_int_eq(watcher_poll(&first, 1), DKV_OK);
+    struct watcher *all = crowd_begin(&first, FIT);
+    pass_ms(w, 500);
+    do_put(w, 1, here, "x");
+    for (size_t i = 0; i < FIT; i++) {
+        ck_assert_int_eq(watcher_wait(&all[i]), DKV_OK);
+    }
+    ck_assert(!list_empty(&w->hosts[1].router->watches.parked));
+    for (size_t i = 0; i < FIT; i++) {
+        all[i].n = 0;
+        watcher_begin(&all[i], 1);
+    }
+    do_put(w, 1, elsewhere, "y");
+    crowd_end(all, FIT);
+    watcher_fini(&first);
+    world_free(w);
+}
+END_TEST
+
+/* There is room for one more, and who is admitted last has several to ask. */
+START_TEST(questions_of_watchers_who_left_are_bounded_and_leave_room_for_writes)
+{
+    enum { LEFT = WATCH_ASKS_MAX - 1 };
+    struct world *w = running(5, 8);
+    char here[16];
+    char elsewhere[16];
+    struct watcher first;
+    struct watcher last;
+    find_here_and_elsewhere(w, 1, here, elsewhere);
+    watcher_init(&first, w, elsewhere, false);
+    watcher_init(&last, w, "", true);
+    ck_assert_int_eq(watcher_poll(&first, 1), DKV_OK);
+    ck_assert_int_eq(watcher_poll(&last, 1), DKV_OK);
+    struct watcher *left = crowd_begin(&first, LEFT);
+    pass_ms(w, 300);
+    for (size_t i = 0; i < LEFT; i++) {
+        router_abandon(&left[i].call);
+    }
+    for (size_t i = 0; i < LEFT; i++) {
+        ck_assert_int_eq(watcher_wait(&left[i]), DKV_OK);
+        watcher_fini(&left[i]);
+    }
+    last.q.timeout_ms = 10000;
+    watcher_begin(&last, 1);
+    pass_ms(w, 100);
+    ck_assert_uint_eq(w->hosts[1].router->watches.asks, WATCH_ASKS_MAX);
+    ck_assert_int_eq(watcher_poll(&first, 1), DKV_LIMIT);
+    do_put(w, 1, elsewhere, "x");
+    ck_assert_int_eq(watcher_wait(&last), DKV_OK);
+    ck_assert_uint_eq(last.n, 1);
+    mem_free(left);
+    watcher_fini(&first);
+    watcher_fini(&last);
+    world_free(w);
+}
+END_TEST
+
 /* More than the ring holds goes by while he waits. It ends with his time, or with an event for him. */
 START_TEST(a_watcher_of_a_quiet_key_misses_nothing_on_a_busy_shard)
 {
@@ -281,6 +348,8 @@ Suite *watch_load_suite(void)
     TCase *t = tcase_create("watch load");
     tcase_set_timeout(t, 120);
     tcase_add_test(t, so_many_watches_wait_and_other_requests_are_served_all_the_same);
+    tcase_add_test(t, as_many_watchers_as_fit_may_all_ask_again_where_shards_are_elsewhere);
+    tcase_add_test(t, questions_of_watchers_who_left_are_bounded_and_leave_room_for_writes);
     tcase_add_loop_test(t, a_watcher_of_a_quiet_key_misses_nothing_on_a_busy_shard, 0, 2);
     tcase_add_test(t, an_event_wakes_all_who_want_it_and_nobody_else);
     tcase_add_loop_test(t, a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest, 0, 2);

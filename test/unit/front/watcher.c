@@ -97,3 +97,16 @@ void do_put(struct world *w, uint32_t node, const char *key, const char *value)
     ck_assert_str_eq(strncmp(say(w, node, &q, &s), "ok", 2) == 0 ? "ok" : s.text, "ok");
     said_fini(&s);
 }
+
+void find_here_and_elsewhere(struct world *w, uint32_t node, char here[16], char elsewhere[16])
+{
+    struct node *n = w->hosts[node].node;
+    here[0] = '\0';
+    elsewhere[0] = '\0';
+    for (int i = 0; here[0] == '\0' || elsewhere[0] == '\0'; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "key%d", i);
+        bool has = node_replica(n, ring_find(node_ring(n), slice_str(key))) != NULL;
+        snprintf(has ? here : elsewhere, 16, "%s", key);
+    }
+}

@@ -38,4 +38,7 @@ const char *watcher_said(struct watcher *w, char out[512]);
 /* Something to see: a put through that node, which has to succeed. */
 void do_put(struct world *w, uint32_t node, const char *key, const char *value);
 
+/* A key of a shard with a replica at that node, and one of a shard without. */
+void find_here_and_elsewhere(struct world *w, uint32_t node, char here[16], char elsewhere[16]);
+
 #endif
