@@ -31,7 +31,7 @@ struct maps {
 
     struct map *next;  /* to be written after writing; NULL: none */
     bool lacks_room;   /* the disk had none for the last one that was tried: next waits */
-    uint64_t retry_ms; /* until then; 0: for MAPS_RETRY_MS from the next turn on; UINT64_MAX: it is tried */
+    uint64_t retry_ms; /* it is tried again no sooner */
 
     struct job job;
     struct map *writing; /* NULL: no job is on its way */
@@ -296,7 +296,6 @@ static void maps_put_back(struct maps *m)
     }
     m->writing = NULL;
     m->lacks_room = true;
-    m->retry_ms = 0;
 }
 
 static void maps_done(struct job *job)
@@ -321,7 +320,7 @@ static void maps_done(struct job *job)
 /* Write what is next, unless something is being written or the owner closed meanwhile. */
 static void maps_begin(struct maps *m)
 {
-    if (m->next == NULL || m->writing != NULL || m->closing || (m->lacks_room && m->retry_ms != UINT64_MAX)) {
+    if (m->next == NULL || m->writing != NULL || m->closing) {
         return;
     }
     m->writing = m->next;
@@ -375,16 +374,16 @@ dkv_err maps_offer(struct maps *m, struct slice encoded, bool decided)
     }
     map_free(m->next);
     m->next = map;
-    maps_begin(m);
+    if (!m->lacks_room) {
+        maps_begin(m);
+    }
     return DKV_OK;
 }
 
 void maps_turn(struct maps *m, uint64_t now_ms)
 {
-    if (m->lacks_room && m->retry_ms == 0) {
+    if (m->lacks_room && now_ms >= m->retry_ms) {
         m->retry_ms = now_ms + MAPS_RETRY_MS;
-    } else if (m->lacks_room && now_ms >= m->retry_ms) {
-        m->retry_ms = UINT64_MAX;
         maps_begin(m);
     }
 }

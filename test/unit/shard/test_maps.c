@@ -351,11 +351,11 @@ START_TEST(on_a_full_disk_a_map_waits_for_room_and_gives_way_to_a_newer_one)
     ck_assert_int_eq(offer(&r, third, false), DKV_OK);
     ck_assert(!memjobs_step(r.jobs));
     maps_turn(r.maps, 1000);
-    maps_turn(r.maps, maps_deadline(r.maps));
     ck_assert(memjobs_step(r.jobs));
     ck_assert_uint_eq(rig_epoch(&r), 1);
     memdisk_limit(r.disk, UINT64_MAX);
-    maps_turn(r.maps, 9000);
+    maps_turn(r.maps, 2000);
+    ck_assert(!memjobs_step(r.jobs));
     maps_turn(r.maps, maps_deadline(r.maps));
     ck_assert(memjobs_step(r.jobs));
     ck_assert_uint_eq(rig_epoch(&r), 3);
