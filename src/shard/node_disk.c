@@ -21,36 +21,42 @@ static uint64_t disk_limit(const struct node *n)
 
 /* ---- what others say ---------------------------------------------------------------------------------- */
 
-/* False: the answer makes no sense. Of an older version that says nothing of its disk: it is well. */
-static bool disk_read_health(struct slice body, enum disk_health *health, bool *is_held_up)
+/* What a node says of its disk. */
+struct disk_report {
+    bool is_given; /* else there was no answer, or it makes no sense */
+    enum disk_health health;
+    bool is_held_up;
+};
+
+/* Of an older version that says nothing of its disk: it is well. */
+static struct disk_report disk_read_report(const struct reply *reply)
 {
-    struct pack_doc *doc = pack_doc_new();
+    struct disk_report report = {.health = DISK_WELL};
+    struct pack_doc *doc = reply->err == DKV_OK ? pack_doc_new() : NULL;
     const struct pack_value *root = NULL;
     struct slice word;
-    bool read = doc != NULL && pack_parse(doc, body, &root) == DKV_OK;
-    *health = DISK_WELL;
-    if (read && pack_get_bytes(pack_find(root, "disk"), &word) && !disk_health_named(word, health)) {
-        *health = DISK_SLOW; /* a complaint of a newer version: not well, and not known to be full */
+    report.is_given = doc != NULL && pack_parse(doc, reply->value, &root) == DKV_OK;
+    if (report.is_given) {
+        if (pack_get_bytes(pack_find(root, "disk"), &word) && !disk_health_named(word, &report.health)) {
+            report.health = DISK_SLOW; /* a complaint of a newer version: not well, not known to be full */
+        }
+        (void)pack_get_bool(pack_find(root, "held_up"), &report.is_held_up);
     }
-    bool says = false;
-    *is_held_up = read && pack_get_bool(pack_find(root, "held_up"), &says) && says;
     pack_doc_free(doc);
-    return read;
+    return report;
 }
 
 static void disk_on_health(struct forward *f, const struct reply *reply)
 {
     struct disk_peer *p = CONTAINER(f, struct disk_peer, ask);
-    enum disk_health health = DISK_WELL;
-    bool is_held_up = false;
-    bool answered = reply->err == DKV_OK && disk_read_health(reply->value, &health, &is_held_up);
+    struct disk_report report = disk_read_report(reply);
     p->asked = false;
-    p->well = answered && health == DISK_WELL;
-    p->stores = answered && health != DISK_FULL && !is_held_up;
+    p->well = report.is_given && report.health == DISK_WELL;
+    p->stores = report.is_given && report.health != DISK_FULL && !report.is_held_up;
     p->heard_ms = node_now(p->node);
-    if (answered) {
+    if (report.is_given) {
         p->node->health.full_peers -= p->full;
-        p->full = health == DISK_FULL;
+        p->full = report.health == DISK_FULL;
         p->node->health.full_peers += p->full;
     }
 }
