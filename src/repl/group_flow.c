@@ -120,6 +120,12 @@ bool group_is_in_step(const struct group *g, uint64_t id)
            core_match(g->core, id, &match) && match > 0;
 }
 
+bool group_follows_log(const struct group *g, uint64_t id, uint64_t *match)
+{
+    return group_is_in_step(g, id) && core_match(g->core, id, match) &&
+           *match + 1 >= entrylog_whole_from(&g->log);
+}
+
 /* What there is to know of what it was sent belongs to one leadership. */
 static bool flow_counts(const struct group *g, const struct peer *p)
 {
@@ -293,10 +299,8 @@ uint64_t group_slowest(const struct group *g)
 {
     uint64_t least = UINT64_MAX;
     for (size_t i = 0; i < REPLICAS_MAX && g->peers[i].id != 0; i++) {
-        uint64_t id = g->peers[i].id;
         uint64_t match = 0;
-        if (group_is_in_step(g, id) && core_match(g->core, id, &match) && match < least &&
-            match + 1 >= entrylog_whole_from(&g->log)) {
+        if (group_follows_log(g, g->peers[i].id, &match) && match < least) {
             least = match;
         }
     }

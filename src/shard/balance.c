@@ -107,10 +107,7 @@ void node_balance_leaders(struct node *n)
 bool balance_is_close(struct replica *r, uint64_t heir, uint64_t entries)
 {
     uint64_t match = 0;
-    const struct group *g = replica_group(r);
-    const struct group_status *s = replica_status(r);
-    return group_is_in_step(g, heir) && group_match(g, heir, &match) && match + entries >= s->commit &&
-           match + 1 >= s->whole;
+    return group_follows_log(replica_group(r), heir, &match) && match + entries >= replica_status(r)->commit;
 }
 
 /* The voter with the most of the log among those whose node is up; 0: there is none. One that died when the
