@@ -446,11 +446,13 @@ static void watch_on_confirmed(struct replica_read *read, dkv_err err)
 static void watch_part_start(struct watch_part *part)
 {
     struct router_call *call = part->watch->call;
-    struct replica *replica = watch_replica(part);
-    uint32_t round = replica == NULL ? 0 : watch_way_round(part);
     if (router_now(call->router) >= call->patience_ms) {
         watch_give_up(part, DKV_UNAVAILABLE);
-    } else if (replica == NULL && call->request.forwarded) {
+        return;
+    }
+    struct replica *replica = watch_replica(part);
+    uint32_t round = replica == NULL ? 0 : watch_way_round(part);
+    if (replica == NULL && call->request.forwarded) {
         watch_give_up(part, DKV_NOT_LEADER);
     } else if (replica == NULL || round != 0) {
         watch_ask(part, round);
