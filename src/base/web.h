@@ -72,7 +72,8 @@ struct web_events {
     void (*on_request)(void *ctx, struct web_request *r);
     /* Of an answer with more: what was put has left, or nearly. */
     void (*on_drain)(void *ctx, struct web_request *r);
-    /* Of an answer with more: nobody is there any more. end() is still due. */
+    /* Of an answer with more: nobody is there any more. A client that closes its connection, or only its
+     * sending half, is missed in about a second, also while nothing is put. end() is still due. */
     void (*on_gone)(void *ctx, struct web_request *r);
 };
 

@@ -4,7 +4,7 @@
  * and the next poll begins when that has left: so nothing heaps up for a client that reads slowly. The id of
  * each event is the cursor behind it, which browsers send back by themselves as Last-Event-ID when the
  * connection broke: every event once and in order, at whatever node. A poll without events brings the cursor
- * alone; it also shows whether the client is still there.
+ * alone; it also shows whether a client that has not hung up is still there.
  *
  * What can go wrong: (1) before the first answer an error is one of HTTP. (2) Later it is an event called
  * failed and the end, and the client comes back with its cursor. So is one that may pass, for a browser that

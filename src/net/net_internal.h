@@ -99,10 +99,13 @@ uv_tcp_t *tcp_handle(struct tcp *t);
  * The kernel may give it the port of a node that is down: that can listen there all the same. */
 int tcp_connect(struct tcp *t, const struct sockaddr *to, uv_connect_cb cb, void *data);
 
-/* The handle is connected: give it its options and name and begin to read. It breaks when the other end
- * takes none of what is sent for stall_ms, which only the kernel can see: it holds megabytes. After probe_s
- * of silence the kernel sends something itself. The stream is ready to be handed over to an owner, within
- * this same callback of the loop. */
+/* The connection breaks when the other end takes none of what is sent for stall_ms, which only the kernel can
+ * see: it holds megabytes. Where the kernel cannot be told so, it is noticed later. */
+void tcp_limit_stall(int fd, unsigned stall_ms);
+
+/* The handle is connected: give it its options and name and begin to read. stall_ms is as above; after
+ * probe_s of silence the kernel sends something itself. The stream is ready to be handed over to an owner,
+ * within this same callback of the loop. */
 dkv_err tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream **out) MUST_CHECK;
 void tcp_close(struct tcp *t, dkv_err err);
 

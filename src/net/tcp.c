@@ -381,6 +381,11 @@ void tcp_format_peer(const struct sockaddr *a, char *out, size_t n)
     }
 }
 
+void tcp_limit_stall(int fd, unsigned stall_ms)
+{
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stall_ms, sizeof stall_ms);
+}
+
 dkv_err tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream **out)
 {
     struct sockaddr_storage peer = {0};
@@ -397,8 +402,8 @@ dkv_err tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct str
     if (rc == 0) {
         rc = uv_fileno((uv_handle_t *)&t->handle, &fd);
     }
-    if (rc == 0) { /* without, it is noticed later */
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stall_ms, sizeof stall_ms);
+    if (rc == 0) {
+        tcp_limit_stall(fd, stall_ms);
         rc = uv_read_start((uv_stream_t *)&t->handle, tcp_on_alloc, tcp_on_read);
     }
     if (rc == 0) {

@@ -133,6 +133,7 @@ static void web_sweep(struct net_web *w, uint64_t now_ms)
         }
         conn_end(c);
     }
+    web_miss_clients(w);
     w->sweep_ms = list_empty(&w->conns) ? UINT64_MAX : now_ms + WEB_LOOK_MS / w->hurry;
 }
 
@@ -246,6 +247,7 @@ dkv_err net_web_open(struct net *n, const struct address *at, const struct web_e
     list_init(&w->conns);
     list_init(&w->whole);
     list_init(&w->tiny);
+    list_init(&w->drained);
     dkv_err err = net_listen_sockets(n, at, web_on_socket, w, &w->listener);
     if (err != DKV_OK) {
         mem_free(w);

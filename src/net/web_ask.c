@@ -18,7 +18,7 @@
 #include "net/web_head.h"
 #include "net/web_taken.h"
 
-#define WEB_PIECE_BYTES (16u << 10) /* of an answer in pieces, what the library takes at once */
+#define WEB_PIECE_BYTES (4u << 10) /* of each answer in pieces: what the library takes at once for HTTP/1.0 */
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
 
@@ -254,6 +254,7 @@ static void ask_wake(struct ask *ask)
     ask->web->due = true;
     if (ask->aside) {
         ask->aside = false;
+        list_remove(&ask->link);
         MHD_resume_connection(ask->inner);
     }
 }
@@ -270,6 +271,19 @@ void web_send_away(struct net_web *w)
     }
 }
 
+void web_miss_clients(struct net_web *w)
+{
+    struct link *next;
+    for (struct link *item = w->drained.next; item != &w->drained; item = next) {
+        next = item->next;
+        struct ask *ask = CONTAINER(item, struct ask, link);
+        if (web_has_hung_up(ask->conn->fd)) {
+            ask->broken = true;
+            ask_wake(ask);
+        }
+    }
+}
+
 /* The library wants the next piece. */
 static ssize_t web_on_piece(void *cls, uint64_t at, char *into, size_t room)
 {
@@ -278,6 +292,9 @@ static ssize_t web_on_piece(void *cls, uint64_t at, char *into, size_t room)
     size_t n = left < room ? left : room;
     (void)at;
     ask->web->empty = 0;
+    if (ask->broken) {
+        return MHD_CONTENT_READER_END_WITH_ERROR;
+    }
     if (n > 0) {
         memcpy(into, ask->out.data + ask->out_at, n);
         ask->out_at += n;
@@ -292,6 +309,7 @@ static ssize_t web_on_piece(void *cls, uint64_t at, char *into, size_t room)
     ask_hold_nothing(ask);
     conn_move(ask->conn, PHASE_OWNER, 0);
     ask->aside = true;
+    list_push(&ask->web->drained, &ask->link);
     MHD_suspend_connection(ask->inner);
     ask->web->events->on_drain(ask->web->ctx, &ask->request);
     return 0;
@@ -377,7 +395,9 @@ static void ask_answer(struct web_request *r, const struct web_answer *a)
     }
     conn_move(ask->conn, PHASE_ANSWER, bytes);
     ask_wake(ask);
-    if (!a->more) {
+    if (a->more) { /* few and short pieces all fit into the kernel, though the client has vanished */
+        tcp_limit_stall(ask->conn->fd, CONN_WRITE_STALL_MS);
+    } else {
         ask_let_go(ask);
     }
 }

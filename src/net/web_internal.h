@@ -27,15 +27,16 @@ struct net_web {
     struct link conns;
     uint32_t conn_count;
     uint32_t conns_max;
-    uint32_t owned;    /* requests that are not void */
-    size_t held;       /* bytes of bodies and answers in memory */
-    size_t handed;     /* bytes of long bodies, in this turn */
-    struct link whole; /* requests with such that wait for another one, the oldest first */
-    uint64_t until_us; /* the port's time to work ends, by clock_us() */
-    struct link tiny;  /* the other requests, which wait for more of that */
-    bool due;          /* the library has something to do */
-    uint32_t empty;    /* its rounds since it called here */
-    uint64_t again_ms; /* it has more to do, and does not get on */
+    uint32_t owned;      /* requests that are not void */
+    size_t held;         /* bytes of bodies and answers in memory */
+    size_t handed;       /* bytes of long bodies, in this turn */
+    struct link whole;   /* requests with such that wait for another one, the oldest first */
+    uint64_t until_us;   /* the port's time to work ends, by clock_us() */
+    struct link tiny;    /* the other requests, which wait for more of that */
+    struct link drained; /* answers in pieces that wait for their next one */
+    bool due;            /* the library has something to do */
+    uint32_t empty;      /* its rounds since it called here */
+    uint64_t again_ms;   /* it has more to do, and does not get on */
     uint64_t sweep_ms;
     uint32_t hurry;              /* 1; tests: deadlines come so many times earlier */
     uint64_t full_ms;            /* turning away is logged once a second at most */
@@ -60,7 +61,7 @@ struct conn {
 struct ask {
     struct web_request request;
     struct net_web *web;
-    struct link link;             /* in web->whole or web->tiny */
+    struct link link;             /* in web->whole, web->tiny or web->drained */
     struct conn *conn;            /* NULL: gone */
     struct MHD_Connection *inner; /* the same of the library */
     const char *target_at;        /* where the library had it */
@@ -110,13 +111,17 @@ enum MHD_Result web_on_part(void *cls, struct MHD_Connection *inner, const char 
 void web_on_completed(void *cls, struct MHD_Connection *inner, void **context,
                       enum MHD_RequestTerminationCode how);
 
-/* ---- web_ask.c: requests that are whole, and wait ------------------------------------------------------ */
+/* ---- web_ask.c: requests and answers that wait --------------------------------------------------------- */
 
 /* The owner gets as many as this turn has room for. */
 void web_hand_over(struct net_web *w);
 
 /* It will get none: they are refused. */
 void web_send_away(struct net_web *w);
+
+/* Answers that wait for their next piece end if the client has hung up: the library would notice only when it
+ * has written two more, and until then they hold a connection and whatever the owner keeps for them. */
+void web_miss_clients(struct net_web *w);
 
 /* ---- web.c -------------------------------------------------------------------------------------------- */
 

@@ -28,7 +28,9 @@ static struct {
     uint64_t age_ms;  /* when the request is that old */
     bool pieces;      /* in three pieces, each when the one before has left */
     bool leave;       /* the client goes in the midst of that */
+    bool stalls;      /* and there is no next piece */
     unsigned piece;
+    unsigned stall_ms; /* that the kernel was told */
     struct web_request *pending;
     bool connected;
     bool closing;
@@ -94,12 +96,19 @@ static void owner_on_drain(void *ctx, struct web_request *r)
 {
     (void)ctx;
     struct buf data = {0};
+    socklen_t len = sizeof t.stall_ms;
+    int fd = CONTAINER(r, struct ask, request)->conn->fd;
+    ck_assert_int_eq(getsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &t.stall_ms, &len), 0);
     if (t.piece == 3 && !t.leave) {
         r->ops->end(r);
         return;
     }
     buf_printf(&data, "piece %u;", ++t.piece);
-    r->ops->put(r, &data);
+    if (t.stalls && t.piece == 2) {
+        buf_fini(&data);
+    } else {
+        r->ops->put(r, &data);
+    }
     if (t.leave && t.piece == 2) {
         t.client->ops->close(t.client, false);
     }
@@ -373,6 +382,7 @@ START_TEST(pieces_leave_one_after_the_other)
     ck_assert_msg(heard("piece 1;") && heard("piece 2;") && heard("piece 3;") && heard("\r\n0\r\n\r\n"), "%s",
                   buf_text(&t.heard));
     ck_assert(!t.gone);
+    ck_assert_uint_eq(t.stall_ms, CONN_WRITE_STALL_MS);
 }
 END_TEST
 
@@ -380,6 +390,7 @@ START_TEST(a_client_that_goes_in_the_midst_of_an_answer_is_missed)
 {
     t.pieces = true;
     t.leave = true;
+    t.stalls = _i == 1;
     run(get, sizeof get - 1, 1);
     ck_assert(t.gone);
 }
@@ -456,7 +467,7 @@ Suite *web_suite(void)
     tcase_add_loop_test(c, a_body_longer_than_its_owner_takes_is_refused, 0, 2);
     tcase_add_test(c, a_chunk_whose_first_line_fills_the_buffer_is_refused);
     tcase_add_test(c, pieces_leave_one_after_the_other);
-    tcase_add_test(c, a_client_that_goes_in_the_midst_of_an_answer_is_missed);
+    tcase_add_loop_test(c, a_client_that_goes_in_the_midst_of_an_answer_is_missed, 0, 2);
     tcase_add_loop_test(c, who_does_not_go_on_is_sent_away, 0, sizeof late / sizeof late[0]);
     tcase_add_test(c, who_does_not_take_his_answer_is_sent_away);
     tcase_add_test(c, a_request_is_answered_or_its_connection_ends_whatever_allocation_fails);
