@@ -10,7 +10,7 @@
  * asked for, or no log has that place: DKV_COMPACTED, with a cursor behind it; (3) a replica goes or a node
  * cannot be reached: that shard is tried again, here or elsewhere, every now and then, while the others go
  * on; at the end of the time a watch that heard nothing of a shard, or only from a replica that is left
- * behind, is DKV_UNAVAILABLE. */
+ * behind, is DKV_UNAVAILABLE; (1, 3) there is no room for one more question to another node: DKV_LIMIT. */
 #include "front/watch.h"
 
 #include "base/deadline.h"
@@ -22,6 +22,8 @@
 
 #define ANSWER_MS    200u /* before the deadline, at most: so that the answer arrives in time */
 #define QUOTA_EVENTS 16u  /* of a shard, at least, in one answer */
+
+#define TOO_MANY "too many watches wait at this node: ask another one"
 
 #define TURN_CREDIT (1u << 20)
 #define LOOK_COST   1024u /* of finding a place in a ring, or of asking another node */
@@ -38,7 +40,8 @@ void watches_fini(struct watches *ws)
 {
     ensure(list_empty(&ws->waiting));
     ensure(list_empty(&ws->parked));
-    ensure(ws->parts == 0 && ws->asks == 0);
+    ensure(ws->parts == 0);
+    ensure(ws->asks == 0);
 }
 
 /* ---- answering ---------------------------------------------------------------------------------------- */
@@ -177,6 +180,10 @@ static dkv_err watch_verdict(const struct watch *w, struct buf *why)
         buf_put_text(why,
                      "a cursor over so many shards does not fit: watch one key, or a prefix with a {tag}");
         return DKV_BAD_REQUEST;
+    }
+    if (w->is_refused && w->n == 0) {
+        buf_put_text(why, TOO_MANY);
+        return DKV_LIMIT;
     }
     if (unheard != NULL && (w->n == 0 || !unheard->placed)) {
         buf_printf(why, "nothing was heard of shard %u", unheard->shard);
@@ -570,7 +577,7 @@ static bool watch_is_starting(const struct watch *w)
 /* Answer if there is something, or if it is the end; another node does not wait for a shard that is lost. */
 static void watch_settle(struct watch *w, bool end)
 {
-    end = end || (w->call->request.forwarded && w->parts[0].err != DKV_OK);
+    end = end || w->is_refused || (w->call->request.forwarded && w->parts[0].err != DKV_OK);
     if (!watch_is_over(w) && end && !watch_is_starting(w)) {
         watch_answer(w);
     }
@@ -682,11 +689,10 @@ static void watch_begin(struct router_call *call, uint32_t shard, struct token *
     }
     struct watches *ws = &call->router->watches;
     uint32_t parts = shard != 0 ? 1 : node_map(router_node(call->router))->shard_count - 1;
-    bool fits = ws->parts + parts <= WATCH_PARTS_MAX && ws->asks < WATCH_ASKS_MAX;
-    struct watch *w = fits ? watch_new(call, parts) : NULL;
+    struct watch *w = ws->parts + parts > WATCH_PARTS_MAX ? NULL : watch_new(call, parts);
     if (w == NULL) {
         token_fini(cursor);
-        router_fail(call, DKV_LIMIT, "too many watches wait at this node: ask another one");
+        router_fail(call, DKV_LIMIT, TOO_MANY);
         return;
     }
     w->cursor = *cursor;

@@ -114,9 +114,13 @@ static bool ask_send(struct watch_ask *ask, struct watch_part *part, uint32_t no
 
 static struct watch_ask *ask_new(struct watch_part *part)
 {
-    const struct watch *w = part->watch;
+    struct watch *w = part->watch;
     struct watches *ws = &w->call->router->watches;
-    struct watch_ask *ask = ws->asks < WATCH_ASKS_MAX ? mem_zalloc(1, sizeof *ask) : NULL;
+    if (ws->asks >= WATCH_ASKS_MAX) {
+        w->is_refused = true;
+        return NULL;
+    }
+    struct watch_ask *ask = mem_zalloc(1, sizeof *ask);
     if (ask == NULL) {
         return NULL;
     }

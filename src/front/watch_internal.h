@@ -54,6 +54,7 @@ struct watch {
     bool starts;        /* some shard starts now: answered when all have */
     uint32_t starting;
     bool compacted;
+    bool is_refused;  /* there was no room for a question: answered at the next look */
     struct buf items; /* events of the answer */
     uint32_t n;
     size_t bytes;

@@ -505,10 +505,12 @@ START_TEST(what_a_watch_leaves_behind_counts_until_it_is_gone)
         pass_ms(w, 100);
         ck_assert(one.asked);
         ck_assert_uint_eq(ws->asks, 1);
+        ck_assert_uint_eq(ws->parts, 1);
         router_abandon(&one.call); /* its connection was closed */
         pass_ms(w, 100);
         ck_assert(!one.asked);
         ck_assert_uint_eq(ws->asks, 1);
+        ck_assert_uint_eq(ws->parts, 0);
     }
     pass_ms(w, 5000);
     ck_assert_uint_eq(ws->asks, 0);

@@ -92,40 +92,45 @@ START_TEST(as_many_watchers_as_fit_may_all_ask_again_where_shards_are_elsewhere)
 }
 END_TEST
 
-/* There is room for one more, and who is admitted last has several to ask. */
+/* Only who needs a new one is refused: not who takes one over, nor who watches a shard here. */
 START_TEST(questions_of_watchers_who_left_are_bounded_and_leave_room_for_writes)
 {
-    enum { LEFT = WATCH_ASKS_MAX - 1 };
-    struct world *w = running(5, 8);
+    struct world *w = running(5, 4);
     char here[16];
     char elsewhere[16];
-    struct watcher first;
-    struct watcher last;
+    struct watcher far;
+    struct watcher near;
+    struct watcher all;
     find_here_and_elsewhere(w, 1, here, elsewhere);
-    watcher_init(&first, w, elsewhere, false);
-    watcher_init(&last, w, "", true);
-    ck_assert_int_eq(watcher_poll(&first, 1), DKV_OK);
-    ck_assert_int_eq(watcher_poll(&last, 1), DKV_OK);
-    struct watcher *left = crowd_begin(&first, LEFT);
+    watcher_init(&far, w, elsewhere, false);
+    watcher_init(&near, w, here, false);
+    watcher_init(&all, w, "", true);
+    ck_assert_int_eq(watcher_poll(&far, 1), DKV_OK);
+    if (_i == 1) { /* else it is refused as it starts */
+        ck_assert_int_eq(watcher_poll(&all, 1), DKV_OK);
+    }
+    struct watcher *left = crowd_begin(&far, WATCH_ASKS_MAX);
     pass_ms(w, 300);
-    for (size_t i = 0; i < LEFT; i++) {
+    for (size_t i = 0; i < WATCH_ASKS_MAX; i++) {
         router_abandon(&left[i].call);
     }
-    for (size_t i = 0; i < LEFT; i++) {
+    for (size_t i = 0; i < WATCH_ASKS_MAX; i++) {
         ck_assert_int_eq(watcher_wait(&left[i]), DKV_OK);
         watcher_fini(&left[i]);
     }
-    last.q.timeout_ms = 10000;
-    watcher_begin(&last, 1);
-    pass_ms(w, 100);
+    ck_assert_int_eq(watcher_poll(&all, 1), DKV_LIMIT);
+    ck_assert_int_eq(watcher_poll(&near, 1), DKV_OK);
     ck_assert_uint_eq(w->hosts[1].router->watches.asks, WATCH_ASKS_MAX);
-    ck_assert_int_eq(watcher_poll(&first, 1), DKV_LIMIT);
+    watcher_begin(&far, 1);
     do_put(w, 1, elsewhere, "x");
-    ck_assert_int_eq(watcher_wait(&last), DKV_OK);
-    ck_assert_uint_eq(last.n, 1);
+    ck_assert_int_eq(watcher_wait(&far), DKV_OK);
+    ck_assert_uint_eq(far.n, 1);
+    pass_ms(w, 3000);
+    ck_assert_int_eq(watcher_poll(&all, 1), DKV_OK);
     mem_free(left);
-    watcher_fini(&first);
-    watcher_fini(&last);
+    watcher_fini(&far);
+    watcher_fini(&near);
+    watcher_fini(&all);
     world_free(w);
 }
 END_TEST
@@ -349,7 +354,7 @@ Suite *watch_load_suite(void)
     tcase_set_timeout(t, 120);
     tcase_add_test(t, so_many_watches_wait_and_other_requests_are_served_all_the_same);
     tcase_add_test(t, as_many_watchers_as_fit_may_all_ask_again_where_shards_are_elsewhere);
-    tcase_add_test(t, questions_of_watchers_who_left_are_bounded_and_leave_room_for_writes);
+    tcase_add_loop_test(t, questions_of_watchers_who_left_are_bounded_and_leave_room_for_writes, 0, 2);
     tcase_add_loop_test(t, a_watcher_of_a_quiet_key_misses_nothing_on_a_busy_shard, 0, 2);
     tcase_add_test(t, an_event_wakes_all_who_want_it_and_nobody_else);
     tcase_add_loop_test(t, a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest, 0, 2);
