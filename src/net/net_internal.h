@@ -20,7 +20,9 @@
  * end to close. */
 #define NET_LINGER_MS 2000u
 
-#define NET_BACKLOG             4096 /* clients of a node that died all call at once; the kernel may allow fewer */
+/* The clients of a node that has died all call at once. The kernel may allow fewer. */
+#define NET_BACKLOG 4096
+
 #define NET_ACCEPTS_PER_TURN    64
 #define NET_ACCEPT_PAUSE_MS     100u
 #define NET_FILES_SPARED        32u /* descriptors that no caller gets */

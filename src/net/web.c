@@ -15,6 +15,7 @@
 #include "net/web_head.h"
 
 #include <limits.h>
+#include <sys/epoll.h>
 #include <unistd.h>
 
 #define WEB_POOL_BYTES   (32u << 10) /* of a connection, for the head it reads and the one it writes */
@@ -195,6 +196,7 @@ void web_finish(struct net_web *w)
     uv_close((uv_handle_t *)&w->poll, web_on_closed);
     MHD_stop_daemon(w->daemon);
     w->daemon = NULL;
+    close(w->hang_ups);
     while ((item = list_pop(&w->conns)) != NULL) {
         CONTAINER(item, struct conn, link)->web = NULL; /* it lingers */
     }
@@ -247,13 +249,13 @@ dkv_err net_web_open(struct net *n, const struct address *at, const struct web_e
     list_init(&w->conns);
     list_init(&w->whole);
     list_init(&w->tiny);
-    list_init(&w->drained);
     dkv_err err = net_listen_sockets(n, at, web_on_socket, w, &w->listener);
     if (err != DKV_OK) {
         mem_free(w);
         return err;
     }
-    w->daemon = web_start(w);
+    w->hang_ups = epoll_create1(EPOLL_CLOEXEC);
+    w->daemon = w->hang_ups < 0 ? NULL : web_start(w);
     const union MHD_DaemonInfo *epoll =
         w->daemon == NULL ? NULL : MHD_get_daemon_info(w->daemon, MHD_DAEMON_INFO_EPOLL_FD);
     if (epoll == NULL || uv_poll_init(&n->loop, &w->poll, epoll->epoll_fd) != 0) {
@@ -261,6 +263,9 @@ dkv_err net_web_open(struct net *n, const struct address *at, const struct web_e
                   at->port);
         net_listener_close(w->listener);
         MHD_stop_daemon(w->daemon); /* NULL is fine */
+        if (w->hang_ups >= 0) {
+            close(w->hang_ups);
+        }
         mem_free(w);
         return DKV_NO_MEMORY;
     }

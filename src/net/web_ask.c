@@ -18,7 +18,10 @@
 #include "net/web_head.h"
 #include "net/web_taken.h"
 
+#include <sys/epoll.h>
+
 #define WEB_PIECE_BYTES (4u << 10) /* of each answer in pieces: what the library takes at once for HTTP/1.0 */
+#define WEB_HANG_UPS    64         /* taken from the kernel at once */
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
 
@@ -221,6 +224,9 @@ void web_on_completed(void *cls, struct MHD_Connection *inner, void **context,
     if (ask == NULL) {
         return;
     }
+    if (ask->heeded) { /* the library closes the socket after this call, or keeps it for the next request */
+        (void)epoll_ctl(w->hang_ups, EPOLL_CTL_DEL, ask->conn->fd, NULL);
+    }
     conn_move(ask->conn, PHASE_HEAD, 0);
     ask->conn->kept = true;
     ask->conn = NULL;
@@ -254,7 +260,6 @@ static void ask_wake(struct ask *ask)
     ask->web->due = true;
     if (ask->aside) {
         ask->aside = false;
-        list_remove(&ask->link);
         MHD_resume_connection(ask->inner);
     }
 }
@@ -273,15 +278,24 @@ void web_send_away(struct net_web *w)
 
 void web_miss_clients(struct net_web *w)
 {
-    struct link *next;
-    for (struct link *item = w->drained.next; item != &w->drained; item = next) {
-        next = item->next;
-        struct ask *ask = CONTAINER(item, struct ask, link);
-        if (web_has_hung_up(ask->conn->fd)) {
+    struct epoll_event events[WEB_HANG_UPS];
+    for (int n = WEB_HANG_UPS; n == WEB_HANG_UPS;) {
+        n = epoll_wait(w->hang_ups, events, WEB_HANG_UPS, 0);
+        for (int i = 0; i < n; i++) {
+            struct ask *ask = events[i].data.ptr;
             ask->broken = true;
             ask_wake(ask);
         }
     }
+}
+
+/* An answer in pieces may last for ever, so the kernel is to tell of a client that has left; without room for
+ * that it is missed later. Few and short pieces would all fit into the kernel, though nobody takes them. */
+static void ask_heed_client(struct ask *ask)
+{
+    struct epoll_event event = {.events = EPOLLRDHUP | EPOLLONESHOT, .data.ptr = ask};
+    ask->heeded = epoll_ctl(ask->web->hang_ups, EPOLL_CTL_ADD, ask->conn->fd, &event) == 0;
+    tcp_limit_stall(ask->conn->fd, CONN_WRITE_STALL_MS);
 }
 
 /* The library wants the next piece. */
@@ -309,7 +323,6 @@ static ssize_t web_on_piece(void *cls, uint64_t at, char *into, size_t room)
     ask_hold_nothing(ask);
     conn_move(ask->conn, PHASE_OWNER, 0);
     ask->aside = true;
-    list_push(&ask->web->drained, &ask->link);
     MHD_suspend_connection(ask->inner);
     ask->web->events->on_drain(ask->web->ctx, &ask->request);
     return 0;
@@ -395,8 +408,8 @@ static void ask_answer(struct web_request *r, const struct web_answer *a)
     }
     conn_move(ask->conn, PHASE_ANSWER, bytes);
     ask_wake(ask);
-    if (a->more) { /* few and short pieces all fit into the kernel, though the client has vanished */
-        tcp_limit_stall(ask->conn->fd, CONN_WRITE_STALL_MS);
+    if (a->more) {
+        ask_heed_client(ask);
     } else {
         ask_let_go(ask);
     }

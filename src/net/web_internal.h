@@ -27,16 +27,16 @@ struct net_web {
     struct link conns;
     uint32_t conn_count;
     uint32_t conns_max;
-    uint32_t owned;      /* requests that are not void */
-    size_t held;         /* bytes of bodies and answers in memory */
-    size_t handed;       /* bytes of long bodies, in this turn */
-    struct link whole;   /* requests with such that wait for another one, the oldest first */
-    uint64_t until_us;   /* the port's time to work ends, by clock_us() */
-    struct link tiny;    /* the other requests, which wait for more of that */
-    struct link drained; /* answers in pieces that wait for their next one */
-    bool due;            /* the library has something to do */
-    uint32_t empty;      /* its rounds since it called here */
-    uint64_t again_ms;   /* it has more to do, and does not get on */
+    uint32_t owned;    /* requests that are not void */
+    size_t held;       /* bytes of bodies and answers in memory */
+    size_t handed;     /* bytes of long bodies, in this turn */
+    struct link whole; /* requests with such that wait for another one, the oldest first */
+    uint64_t until_us; /* the port's time to work ends, by clock_us() */
+    struct link tiny;  /* the other requests, which wait for more of that */
+    int hang_ups;      /* epoll: the sockets of answers in pieces, each with its struct ask */
+    bool due;          /* the library has something to do */
+    uint32_t empty;    /* its rounds since it called here */
+    uint64_t again_ms; /* it has more to do, and does not get on */
     uint64_t sweep_ms;
     uint32_t hurry;              /* 1; tests: deadlines come so many times earlier */
     uint64_t full_ms;            /* turning away is logged once a second at most */
@@ -61,7 +61,7 @@ struct conn {
 struct ask {
     struct web_request request;
     struct net_web *web;
-    struct link link;             /* in web->whole, web->tiny or web->drained */
+    struct link link;             /* in web->whole or web->tiny */
     struct conn *conn;            /* NULL: gone */
     struct MHD_Connection *inner; /* the same of the library */
     const char *target_at;        /* where the library had it */
@@ -76,8 +76,9 @@ struct ask {
     bool owned;    /* not void yet */
     bool answered; /* the library has the answer, or its beginning */
     bool more;     /* there will be pieces */
+    bool heeded;   /* it is in web->hang_ups */
     bool aside;    /* the library has laid the connection aside */
-    bool broken;   /* no answer can be made */
+    bool broken;   /* no answer can be made, or its client has hung up */
 };
 
 /* ---- web_conn.c --------------------------------------------------------------------------------------- */
@@ -119,8 +120,8 @@ void web_hand_over(struct net_web *w);
 /* It will get none: they are refused. */
 void web_send_away(struct net_web *w);
 
-/* Answers that wait for their next piece end if the client has hung up: the library would notice only when it
- * has written two more, and until then they hold a connection and whatever the owner keeps for them. */
+/* Answers in pieces end if their client has hung up. Of one that waits for its next piece the library would
+ * notice that only when it has written two more; so long it would hold all that the owner keeps for it. */
 void web_miss_clients(struct net_web *w);
 
 /* ---- web.c -------------------------------------------------------------------------------------------- */

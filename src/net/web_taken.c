@@ -4,7 +4,6 @@
 
 #include <linux/tcp.h>
 #include <netinet/in.h>
-#include <poll.h>
 #include <stddef.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -28,10 +27,4 @@ uint64_t web_quiet_ms(int fd)
     struct tcp_info info = {0};
     socklen_t len = sizeof info;
     return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 ? info.tcpi_last_data_recv : 0;
-}
-
-bool web_has_hung_up(int fd)
-{
-    struct pollfd one = {.fd = fd, .events = POLLRDHUP};
-    return poll(&one, 1, 0) > 0;
 }

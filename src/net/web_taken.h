@@ -2,7 +2,6 @@
 #ifndef DKV_NET_WEB_TAKEN_H
 #define DKV_NET_WEB_TAKEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* So many bytes since it was connected, whoever read them. 0: the kernel does not tell. */
@@ -10,8 +9,5 @@ uint64_t web_taken(int fd);
 
 /* The last of them came so long ago, read or not. 0: the kernel does not tell. */
 uint64_t web_quiet_ms(int fd);
-
-/* No more will come: the other end has closed at least its sending half, or the connection has failed. */
-bool web_has_hung_up(int fd);
 
 #endif

@@ -97,8 +97,9 @@ static void owner_on_drain(void *ctx, struct web_request *r)
     (void)ctx;
     struct buf data = {0};
     socklen_t len = sizeof t.stall_ms;
-    int fd = CONTAINER(r, struct ask, request)->conn->fd;
-    ck_assert_int_eq(getsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &t.stall_ms, &len), 0);
+    const struct ask *ask = CONTAINER(r, struct ask, request);
+    ck_assert(ask->heeded);
+    ck_assert_int_eq(getsockopt(ask->conn->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &t.stall_ms, &len), 0);
     if (t.piece == 3 && !t.leave) {
         r->ops->end(r);
         return;
@@ -386,6 +387,16 @@ START_TEST(pieces_leave_one_after_the_other)
 }
 END_TEST
 
+/* What was told of its socket would speak of the first request, which is no more. */
+START_TEST(a_connection_has_one_answer_in_pieces_after_the_other)
+{
+    static const char twice[] = "GET / HTTP/1.1\r\n" HOST "\r\nGET / HTTP/1.1\r\n" HOST "\r\n";
+    t.pieces = true;
+    run(twice, sizeof twice - 1, 2);
+    ck_assert_uint_eq(count("HTTP/1.1 200"), 2);
+}
+END_TEST
+
 START_TEST(a_client_that_goes_in_the_midst_of_an_answer_is_missed)
 {
     t.pieces = true;
@@ -467,6 +478,7 @@ Suite *web_suite(void)
     tcase_add_loop_test(c, a_body_longer_than_its_owner_takes_is_refused, 0, 2);
     tcase_add_test(c, a_chunk_whose_first_line_fills_the_buffer_is_refused);
     tcase_add_test(c, pieces_leave_one_after_the_other);
+    tcase_add_test(c, a_connection_has_one_answer_in_pieces_after_the_other);
     tcase_add_loop_test(c, a_client_that_goes_in_the_midst_of_an_answer_is_missed, 0, 2);
     tcase_add_loop_test(c, who_does_not_go_on_is_sent_away, 0, sizeof late / sizeof late[0]);
     tcase_add_test(c, who_does_not_take_his_answer_is_sent_away);
