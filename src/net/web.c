@@ -259,8 +259,8 @@ dkv_err net_web_open(struct net *n, const struct address *at, const struct web_e
     const union MHD_DaemonInfo *epoll =
         w->daemon == NULL ? NULL : MHD_get_daemon_info(w->daemon, MHD_DAEMON_INFO_EPOLL_FD);
     if (epoll == NULL || uv_poll_init(&n->loop, &w->poll, epoll->epoll_fd) != 0) {
-        log_error("event=listen_failed host=%s port=%u reason=\"libmicrohttpd does not start\"", at->host,
-                  at->port);
+        log_error("event=listen_failed host=%s port=%u reason=\"libmicrohttpd or epoll does not start\"",
+                  at->host, at->port);
         net_listener_close(w->listener);
         MHD_stop_daemon(w->daemon); /* NULL is fine */
         if (w->hang_ups >= 0) {

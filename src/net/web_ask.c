@@ -283,7 +283,7 @@ void web_miss_clients(struct net_web *w)
         n = epoll_wait(w->hang_ups, events, WEB_HANG_UPS, 0);
         for (int i = 0; i < n; i++) {
             struct ask *ask = events[i].data.ptr;
-            ask->broken = true;
+            conn_end(ask->conn);
             ask_wake(ask);
         }
     }
@@ -306,7 +306,7 @@ static ssize_t web_on_piece(void *cls, uint64_t at, char *into, size_t room)
     size_t n = left < room ? left : room;
     (void)at;
     ask->web->empty = 0;
-    if (ask->broken) {
+    if (ask->conn->phase == PHASE_OVER) {
         return MHD_CONTENT_READER_END_WITH_ERROR;
     }
     if (n > 0) {

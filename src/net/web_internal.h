@@ -78,7 +78,7 @@ struct ask {
     bool more;     /* there will be pieces */
     bool heeded;   /* it is in web->hang_ups */
     bool aside;    /* the library has laid the connection aside */
-    bool broken;   /* no answer can be made, or its client has hung up */
+    bool broken;   /* no answer can be made */
 };
 
 /* ---- web_conn.c --------------------------------------------------------------------------------------- */

@@ -64,6 +64,7 @@ static void owner_answer(struct web_request *r)
         }
     }
     struct web_answer answer = {.status = 200, .fields = &fields, .body = &body, .more = t.pieces};
+    t.piece = 0;
     t.web->hurry = t.deaf ? 20000 : t.web->hurry;
     r->ops->answer(r, &answer);
     buf_fini(&fields);
@@ -387,13 +388,13 @@ START_TEST(pieces_leave_one_after_the_other)
 }
 END_TEST
 
-/* What was told of its socket would speak of the first request, which is no more. */
+/* The second is heeded (owner_on_drain) only if the first, which is no more, was taken out of the set. */
 START_TEST(a_connection_has_one_answer_in_pieces_after_the_other)
 {
     static const char twice[] = "GET / HTTP/1.1\r\n" HOST "\r\nGET / HTTP/1.1\r\n" HOST "\r\n";
     t.pieces = true;
     run(twice, sizeof twice - 1, 2);
-    ck_assert_uint_eq(count("HTTP/1.1 200"), 2);
+    ck_assert_uint_eq(count("piece 3;"), 2);
 }
 END_TEST
 
