@@ -175,6 +175,7 @@
 _Static_assert(ANSWER_KEPT_MS > WRITE_LIFE_MS + LOG_TIME_AHEAD_MS,
                "a copy of a write could outlive its answer");
 _Static_assert(LOG_TIME_AHEAD_MS < WRITE_LIFE_MS, "an idle shard could refuse a write for ever");
+_Static_assert(WATCH_ASKS_MAX < NODE_PENDING_MAX, "watches would leave no room to pass writes on");
 _Static_assert(CONNS_INFLIGHT_MANY < NODE_PENDING_MAX, "Redis clients would be refused, not slowed down");
 _Static_assert(NODE_WINDOW <= CLIENT_ANSWERS_MAX, "a shard could not remember what a node numbers");
 _Static_assert(NODE_IDENTITIES *NODE_WINDOW >= NODE_PENDING_MAX,

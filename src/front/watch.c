@@ -585,7 +585,9 @@ static void watch_settle(struct watch *w, bool end)
 
 static void watch_look(struct watch *w)
 {
-    watch_go(w);
+    if (!w->is_refused) {
+        watch_go(w);
+    }
     watch_settle(w, false);
 }
 

@@ -155,7 +155,8 @@ static bool ask_suits(const struct watch_ask *ask, const struct watch_part *part
            ask->by_prefix == q->by_prefix && slice_eq(buf_slice(&ask->key), q->key);
 }
 
-/* Linear in what is parked: what watches of this node asked in the last seconds. */
+/* Linear in what is parked: what watches of this node asked in the last seconds. At their bound, one
+ * search in vain takes the credit of a whole turn. */
 static struct watch_ask *ask_find_parked(const struct watch_part *part)
 {
     struct watches *ws = &part->watch->call->router->watches;
