@@ -54,8 +54,7 @@ struct watch {
     bool starts;        /* some shard starts now: answered when all have */
     uint32_t starting;
     bool compacted;
-    bool
-        is_refused; /* there was no room for a question: it asks no more, and is answered as soon as may be */
+    bool is_refused;  /* there was no room for a question: it asks no more, and is soon answered */
     struct buf items; /* events of the answer */
     uint32_t n;
     size_t bytes;
