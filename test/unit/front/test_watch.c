@@ -409,7 +409,7 @@ START_TEST(a_busy_shard_keeps_no_other_from_being_heard)
     char quiet[16];
     struct watcher one;
     uint32_t node = 1;
-    find_here_and_elsewhere(w, node, busy, quiet); /* one that lives at the node, and one that does not */
+    find_here_and_elsewhere(w, node, busy, quiet);
     watcher_init(&one, w, "", true);
     one.q.limit = 1;
     ck_assert_int_eq(watcher_poll(&one, node), DKV_OK);
@@ -500,6 +500,7 @@ START_TEST(what_a_watch_leaves_behind_counts_until_it_is_gone)
     watcher_init(&one, w, elsewhere, false);
     ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
     ck_assert_uint_eq(ws->asks, 0);
+    ck_assert_uint_eq(ws->parts, 0);
     for (uint32_t i = 0; i < 3; i++) { /* the second and third take over what the one before them left */
         watcher_begin(&one, 1);
         pass_ms(w, 100);
@@ -514,6 +515,7 @@ START_TEST(what_a_watch_leaves_behind_counts_until_it_is_gone)
     }
     pass_ms(w, 5000);
     ck_assert_uint_eq(ws->asks, 0);
+    ck_assert_uint_eq(ws->parts, 0);
     watcher_fini(&one);
     world_free(w);
 }
