@@ -282,8 +282,7 @@ static void group_notice(struct group *g)
     for (size_t i = 0; i < members.n && status.state == CORE_LEADER; i++) {
         uint64_t match;
         uint64_t to = members.at[i].id;
-        if (to == g->self || !group_is_in_step(g, to) || !core_match(g->core, to, &match) ||
-            group_term_at(g, match) == 0) {
+        if (to == g->self || !group_is_in_step(g, to, &match) || group_term_at(g, match) == 0) {
             continue;
         }
         group_queue_empty(g, to, status.term, match, g->commit);

@@ -121,10 +121,11 @@ void group_saved_in(struct group *g, uint64_t batch);
 void group_hold(struct group *g, uint64_t replica);
 void group_release(struct group *g, uint64_t now_ms, uint64_t replica);
 
-/* As leader: was that replica heard of lately, and is it known to have some of the log? */
-bool group_is_in_step(const struct group *g, uint64_t id);
+/* As leader: was that replica heard of lately, and is it known to have some of the log? Then *match is the
+ * last entry that it has. */
+bool group_is_in_step(const struct group *g, uint64_t id, uint64_t *match);
 
-/* Is it so, and can all that it lacks be sent from the log? Then *match is the last entry that it has. */
+/* Is it so, and can all that it lacks be sent from the log? */
 bool group_follows_log(const struct group *g, uint64_t id, uint64_t *match);
 
 /* The last entry on its way to that replica, if it is to say any moment that it has it; 0: there is none, or

@@ -111,19 +111,17 @@ bool group_has_forgotten(const struct group *g, uint64_t replica)
     return peer != NULL && peer->forgot;
 }
 
-bool group_is_in_step(const struct group *g, uint64_t id)
+bool group_is_in_step(const struct group *g, uint64_t id, uint64_t *match)
 {
-    uint64_t match;
     const struct peer *peer = flow_find(g, id);
     uint64_t silent_ms = (g->rest + SILENT_HEARTBEATS) * g->heartbeat_ms;
     return peer != NULL && peer->heard && g->now - peer->heard_ms <= silent_ms &&
-           core_match(g->core, id, &match) && match > 0;
+           core_match(g->core, id, match) && *match > 0;
 }
 
 bool group_follows_log(const struct group *g, uint64_t id, uint64_t *match)
 {
-    return group_is_in_step(g, id) && core_match(g->core, id, match) &&
-           *match + 1 >= entrylog_whole_from(&g->log);
+    return group_is_in_step(g, id, match) && *match + 1 >= entrylog_whole_from(&g->log);
 }
 
 /* What there is to know of what it was sent belongs to one leadership. */
@@ -212,7 +210,8 @@ bool group_flow_append(struct group *g, struct message *m)
     if (flow_is_idle_talk(g, p, m)) {
         return false;
     }
-    bool trusted = group_is_in_step(g, p->id);
+    uint64_t match;
+    bool trusted = group_is_in_step(g, p->id, &match);
     bool back = p->rejected && m->append.prev_index < p->sent;
     if (m->append.n > 0 && (back || !flow_counts(g, p))) {
         trusted = flow_rewind(g, p, m) && trusted;
@@ -240,8 +239,7 @@ void group_flow_on(struct group *g, uint64_t last)
     for (size_t i = 0; i < REPLICAS_MAX && g->peers[i].id != 0; i++) {
         struct peer *p = &g->peers[i];
         uint64_t match;
-        if (flow_counts(g, p) && p->sent == last && group_is_in_step(g, p->id) &&
-            core_match(g->core, p->id, &match) && match == last) {
+        if (flow_counts(g, p) && p->sent == last && group_is_in_step(g, p->id, &match) && match == last) {
             p->want = g->log.last;
         }
     }
@@ -326,8 +324,8 @@ uint64_t group_awaited(const struct group *g, uint64_t replica)
 {
     const struct peer *p = flow_find(g, replica);
     uint64_t match = 0;
-    bool awaited = p != NULL && flow_counts(g, p) && !p->rejected && group_is_in_step(g, replica) &&
-                   core_match(g->core, replica, &match) && match < p->sent;
+    bool awaited = p != NULL && flow_counts(g, p) && !p->rejected && group_is_in_step(g, replica, &match) &&
+                   match < p->sent;
     return awaited ? p->sent : 0;
 }
 

@@ -236,7 +236,8 @@ START_TEST(one_that_is_far_behind_is_no_heir_for_having_answered)
     while (replica_status(world_replica(w, 1, 1))->commit < UINT64_C(2) * BALANCE_CLOSE) {
         put_noise(w, 1, 100, 1);
     }
-    ck_assert(group_is_in_step(g, behind));
+    uint64_t match;
+    ck_assert(group_is_in_step(g, behind, &match));
     group_lost(g, map_replica_on(shard, 3)->id); /* its link was broken for a moment */
     ck_assert_int_eq(node_transfer(w->hosts[1].node, 1, 0), DKV_OK);
     pass_ms(w, 300);

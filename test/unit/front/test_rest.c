@@ -54,7 +54,9 @@ START_TEST(a_follower_is_in_step_for_two_heartbeats_beyond_a_long_rest)
     pass_ms(w, HEARTBEAT_MS * (is_beyond ? 5 : 4));
     const struct request q = put(key_in(w, SHARD, key), "v");
     ask(w, 1, &q, &a);
-    ck_assert_int_eq(group_is_in_step(replica_group(world_replica(w, 1, SHARD)), follower), !is_beyond);
+    uint64_t match;
+    const struct group *g = replica_group(world_replica(w, 1, SHARD));
+    ck_assert_int_eq(group_is_in_step(g, follower, &match), !is_beyond);
     world_free(w);
 }
 END_TEST
