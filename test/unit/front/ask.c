@@ -61,6 +61,14 @@ void ask(struct world *w, uint32_t node, const struct request *request, struct a
     ck_assert(a->done);
 }
 
+dkv_err put_at(struct world *w, uint32_t node)
+{
+    struct asked a;
+    struct request p = put("k", "v");
+    ask(w, node, &p, &a);
+    return a.reply.err;
+}
+
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes)
 {
     static uint64_t value[VALUE_BYTES_MAX / 8];

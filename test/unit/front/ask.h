@@ -26,6 +26,9 @@ void ask_begin(struct world *w, uint32_t node, struct request request, struct as
 /* The same, and let time pass until it answers. */
 void ask(struct world *w, uint32_t node, const struct request *request, struct asked *a);
 
+/* Put the key k through that node: what it answers. */
+dkv_err put_at(struct world *w, uint32_t node);
+
 /* Put so many keys, k0 and on, through that node, each with a value that does not compress. */
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes);
 

@@ -54,13 +54,6 @@ static void leave_room(uint32_t node, uint64_t bytes)
     world_leave_room(world->hosts[node].disk, bytes);
 }
 
-static dkv_err put_at(uint32_t node, const char *key, struct asked *a)
-{
-    struct request p = put(key, "v");
-    ask(world, node, &p, a);
-    return a->reply.err;
-}
-
 /* Of half a segment, and it does not compress. Valid until the next call. */
 static struct request large_put(void)
 {
@@ -105,11 +98,13 @@ START_TEST(below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_ser
 {
     struct asked a;
     begin(1, FLOOR);
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+    ck_assert_int_eq(put_at(world, 1), DKV_OK);
     leave_room(1, FLOOR - 1000);
     pass_ms(world, 2000);
     uint64_t before = applied(1);
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_NO_SPACE);
+    const struct request p = put("k", "v");
+    ask(world, 1, &p, &a);
+    ck_assert_int_eq(a.reply.err, DKV_NO_SPACE);
     ck_assert_str_eq(a.detail, "disk of node n1 below its floor: 99000 bytes free of 100000 (--disk-floor): "
                                "puts are refused, deletes make room");
     ck_assert_uint_eq(applied(1), before); /* not even in the log */
@@ -117,7 +112,7 @@ START_TEST(below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_ser
     ck_assert_int_eq(delete_at(1, "k"), DKV_OK);
     leave_room(1, UINT64_MAX);
     pass_ms(world, 2000);
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+    ck_assert_int_eq(put_at(world, 1), DKV_OK);
 }
 END_TEST
 
@@ -142,11 +137,10 @@ END_TEST
 
 START_TEST(deletes_get_half_of_the_floor_however_little_puts_have_left)
 {
-    struct asked a;
     begin_growing(1, 1, 16);
     leave_room(1, world->floor.bytes / 2 - 1);
     pass_ms(world, 2000);
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_NO_SPACE);
+    ck_assert_int_eq(put_at(world, 1), DKV_NO_SPACE);
     uint64_t before = world_disk_usage(world->hosts[1].disk).bytes;
     uint64_t used = 0;
     dkv_err err = DKV_OK;
@@ -258,12 +252,11 @@ END_TEST
 
 START_TEST(leaders_leave_a_full_disk_and_no_write_is_refused)
 {
-    struct asked a;
     begin(3, FLOOR);
     uint32_t full = world_leader(world, SHARD);
     leave_room(full, FLOOR - 1000);
     for (int i = 0; i < 200; i++) {
-        ck_assert_int_eq(put_at(full, "k", &a), DKV_OK);
+        ck_assert_int_eq(put_at(world, full), DKV_OK);
         pass_ms(world, 10);
     }
     ck_assert_uint_ne(world_leader(world, SHARD), full);
@@ -283,7 +276,7 @@ START_TEST(no_leadership_is_handed_to_a_full_disk)
     uint32_t full = (leader + (uint32_t)_i) % 3 + 1;
     leave_room(full, FLOOR - 1000);
     for (int i = 0; i < 30; i++) {
-        ck_assert_int_eq(put_at(leader, "k", &a), DKV_OK);
+        ck_assert_int_eq(put_at(world, leader), DKV_OK);
         pass_ms(world, 100);
     }
     snprintf(name, sizeof name, "n%u", full);
@@ -298,7 +291,6 @@ END_TEST
 
 START_TEST(leaders_stay_and_refuse_where_every_disk_is_full)
 {
-    struct asked a;
     begin(3, FLOOR);
     for (uint32_t i = 1; i <= 3; i++) {
         leave_room(i, FLOOR - 1000);
@@ -306,14 +298,14 @@ START_TEST(leaders_stay_and_refuse_where_every_disk_is_full)
     pass_ms(world, 2000);
     uint32_t leader = world_leader(world, SHARD);
     uint64_t term = replica_status(node_replica(world->hosts[leader].node, SHARD))->term;
-    ck_assert_int_eq(put_at(leader % 3 + 1, "k", &a), DKV_NO_SPACE); /* passed on */
+    ck_assert_int_eq(put_at(world, leader % 3 + 1), DKV_NO_SPACE); /* passed on */
     pass_ms(world, 30000);
     ck_assert_uint_eq(world_leader(world, SHARD), leader);
     ck_assert_uint_eq(replica_status(node_replica(world->hosts[leader].node, SHARD))->term, term);
     leave_room(leader, UINT64_MAX);
     leave_room(leader % 3 + 1, UINT64_MAX);
     pass_ms(world, 2000);
-    ck_assert_int_eq(put_at(leader % 3 + 1, "k", &a), DKV_OK);
+    ck_assert_int_eq(put_at(world, leader % 3 + 1), DKV_OK);
 }
 END_TEST
 
@@ -329,11 +321,11 @@ START_TEST(a_leader_with_room_leaves_its_full_followers_room_for_deletes)
     ck_assert_str_eq(a.detail, "too many nodes of shard 1 have a full disk (--disk-floor): "
                                "puts are refused, deletes make room");
     pass_ms(world, 5000);
-    ck_assert_int_eq(put_at(leader, "k", &a), DKV_NO_SPACE);
+    ck_assert_int_eq(put_at(world, leader), DKV_NO_SPACE);
     ck_assert_int_eq(delete_at(leader, "k"), DKV_OK);
     leave_room(one, UINT64_MAX);
     pass_ms(world, 2000);
-    ck_assert_int_eq(put_at(leader, "k", &a), DKV_OK);
+    ck_assert_int_eq(put_at(world, leader), DKV_OK);
 }
 END_TEST
 
@@ -355,7 +347,6 @@ END_TEST
 
 START_TEST(a_snapshot_that_filled_the_disk_is_not_tried_again_until_there_is_more_room)
 {
-    struct asked a;
     begin_growing(1, 1, 2);
     put_noise(world, 1, 100, 4000);
     struct memdisk *files = world->hosts[1].files;
@@ -365,7 +356,7 @@ START_TEST(a_snapshot_that_filled_the_disk_is_not_tried_again_until_there_is_mor
     node_snapshot_all(n);
     pass_ms(world, 20000);
     ck_assert_uint_eq(snapshots_stats(n->snapshots)->failed, 1);
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+    ck_assert_int_eq(put_at(world, 1), DKV_OK);
     struct buf why = {0};
     node_explain_snapshots(n, &why);
     ck_assert_ptr_nonnull(strstr(buf_text(&why), "no room for a snapshot of shard 1"));
@@ -382,7 +373,6 @@ END_TEST
 
 START_TEST(a_journal_that_fills_the_disk_with_little_data_is_let_go_early)
 {
-    struct asked a;
     world = world_new(11, 1, 1, 1);
     world->floor.bytes = FLOOR;
     world->snapshot_bytes = 1600000;
@@ -392,13 +382,12 @@ START_TEST(a_journal_that_fills_the_disk_with_little_data_is_let_go_early)
     }
     leave_room(1, world->floor.bytes - 1000);
     pass_ms(world, 5000);
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+    ck_assert_int_eq(put_at(world, 1), DKV_OK);
 }
 END_TEST
 
 START_TEST(snapshots_that_cannot_all_be_written_leave_the_room_to_deletes)
 {
-    struct asked a;
     begin_growing(1, 8, 6);
     put_noise(world, 1, 200, 4000); /* with the events twice that in the files */
     struct memdisk *files = world->hosts[1].files;
@@ -407,7 +396,7 @@ START_TEST(snapshots_that_cannot_all_be_written_leave_the_room_to_deletes)
     pass_ms(world, 2000);
     node_snapshot_all(world->hosts[1].node);
     pass_ms(world, 5000);
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_NO_SPACE);
+    ck_assert_int_eq(put_at(world, 1), DKV_NO_SPACE);
     ck_assert_uint_eq(world_disk_usage(files).bytes, before);
 }
 END_TEST
@@ -436,7 +425,7 @@ START_TEST(a_follower_without_room_goes_on_voting_and_catches_up_when_it_has_roo
     ck_assert(replica_status(node_replica(world->hosts[other].node, SHARD))->role == ROLE_LEADER);
     leave_room(full, UINT64_MAX);
     pass_ms(world, 5000);
-    ck_assert_int_eq(put_at(other, "k", &a), DKV_OK);
+    ck_assert_int_eq(put_at(world, other), DKV_OK);
     pass_ms(world, 1000);
     ck_assert_uint_eq(applied(full), applied(other));
     world_start(world, leader);
@@ -474,19 +463,18 @@ END_TEST
 
 START_TEST(leaders_leave_a_slow_disk_and_do_not_come_back_at_once)
 {
-    struct asked a;
     begin(3, 0);
     uint32_t slow = world_leader(world, SHARD);
     world->hosts[slow].write_ms = WORLD_ELECTION_MS;
     for (int i = 0; i < 20; i++) {
-        put_at(slow, "k", &a);
+        put_at(world, slow);
         pass_ms(world, 100);
     }
     uint32_t now = world_leader(world, SHARD);
     ck_assert_uint_ne(now, slow);
     ck_assert(node_disk_health(world->hosts[slow].node) == DISK_SLOW);
     for (int i = 0; i < 100; i++) {
-        ck_assert_int_eq(put_at(now, "k", &a), DKV_OK);
+        ck_assert_int_eq(put_at(world, now), DKV_OK);
         pass_ms(world, 100);
         ck_assert_uint_eq(world_leader(world, SHARD), now);
     }
@@ -680,10 +668,9 @@ static void on_health(struct router_call *call, const struct reply *reply)
 
 START_TEST(a_node_whose_last_write_fails_does_not_end_as_if_all_were_well)
 {
-    struct asked a;
     begin(1, 0);
     struct host *h = &world->hosts[1];
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_OK);
+    ck_assert_int_eq(put_at(world, 1), DKV_OK);
     memdisk_fail_write(h->disk, 0, DKV_IO);
     world_stop(world, 1);
     pass_ms(world, 1000);
@@ -732,11 +719,10 @@ END_TEST
 START_TEST(a_node_that_refuses_puts_just_below_its_memory_limit_is_not_healthy)
 {
     struct router_call call = {.request = {.op = OP_HEALTH}, .cb = on_health};
-    struct asked a;
     begin(1, FLOOR);
     struct router *r = world->hosts[1].router;
     router_set_limits(r, &(struct router_limits){.memory = router_memory(r) + 1});
-    ck_assert_int_eq(put_at(1, "k", &a), DKV_LIMIT);
+    ck_assert_int_eq(put_at(world, 1), DKV_LIMIT);
     router_submit(r, &call);
     pass_ms(world, 100);
     ck_assert_ptr_nonnull(strstr(reason, "(--max-memory): puts are refused"));

@@ -49,14 +49,6 @@ static const struct group_status *status_at(uint32_t node)
     return replica_status(world_replica(world, node, SHARD));
 }
 
-static dkv_err put_at(uint32_t node)
-{
-    struct asked a;
-    struct request p = put("k", "v");
-    ask(world, node, &p, &a);
-    return a.reply.err;
-}
-
 static void replace(uint32_t node, struct asked *a)
 {
     struct request q = replacement(map_node(world->map, node)->name);
@@ -68,7 +60,7 @@ static void slow_down_followers(void)
 {
     world->hosts[second].write_ms = SLOW_MS;
     world->hosts[third].write_ms = SLOW_MS;
-    ck_assert_int_eq(put_at(leader), DKV_OK);
+    ck_assert_int_eq(put_at(world, leader), DKV_OK);
     pass_ms(world, SLOW_MS);
     world->hosts[second].write_ms = 0;
     world->hosts[third].write_ms = 0;
@@ -92,7 +84,7 @@ START_TEST(a_full_disk_is_left_for_a_slow_one)
     world_leave_room(world->hosts[leader].disk, FLOOR / 2);
     pass_ms(world, FLOOR_LOOK_MS + DISK_ASK_MS + DISK_LEAVE_MS);
     ck_assert(node_disk_health(world->hosts[leader].node) == DISK_FULL);
-    ck_assert_int_eq(put_at(leader), DKV_OK);
+    ck_assert_int_eq(put_at(world, leader), DKV_OK);
     ck_assert_uint_ne(world_leader(world, SHARD), leader);
 }
 END_TEST
@@ -101,11 +93,11 @@ START_TEST(a_disk_that_hangs_is_left_for_a_slow_one)
 {
     slow_down_followers();
     world->hosts[leader].hangs = true;
-    ck_assert_int_eq(put_at(second), DKV_OK); /* the followers are a majority */
+    ck_assert_int_eq(put_at(world, second), DKV_OK); /* the followers are a majority */
     pass_ms(world, HANG_MS - WORLD_ELECTION_MS);
     ck_assert_uint_eq(world_leader(world, SHARD), leader);
     pass_ms(world, 2 * WORLD_ELECTION_MS + DISK_ASK_MS);
-    ck_assert_int_eq(put_at(second), DKV_OK);
+    ck_assert_int_eq(put_at(world, second), DKV_OK);
     ck_assert_uint_ne(world_leader(world, SHARD), leader);
 }
 END_TEST
@@ -149,7 +141,7 @@ START_TEST(a_disk_that_hangs_as_soon_as_it_is_elected_is_left)
     world->hosts[second].hangs = true;
     world_start(world, third);
     pass_ms(world, 3 * HANG_MS);
-    ck_assert_int_eq(put_at(third), DKV_OK);
+    ck_assert_int_eq(put_at(world, third), DKV_OK);
 }
 END_TEST
 
@@ -177,7 +169,7 @@ START_TEST(a_leader_without_room_for_the_map_leaves)
     struct asked a;
     world_free(world);
     setup_with(0);
-    ck_assert_int_eq(put_at(leader), DKV_OK);
+    ck_assert_int_eq(put_at(world, leader), DKV_OK);
     memdisk_limit(world->hosts[leader].files, 0);
     world_kill(world, third, false);
     pass_ms(world, WORLD_ELECTION_MS);
@@ -207,7 +199,7 @@ START_TEST(a_node_that_cannot_adopt_a_new_feature_level_is_passed_over)
     started(world);
     find_roles();
     world->hosts[leader].hangs = true;
-    ck_assert_int_eq(put_at(second), DKV_OK);
+    ck_assert_int_eq(put_at(world, second), DKV_OK);
     world_kill(world, 5, false);
     world->hosts[5].level = 0;
     world_start(world, 5);
@@ -225,7 +217,7 @@ START_TEST(a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_on
     cut_link(world, leader, third, true);
     net_sim_reset(world->net, leader, third);
     pass_ms(world, 3 * WORLD_ELECTION_MS);
-    ck_assert_int_eq(put_at(third), DKV_OK);
+    ck_assert_int_eq(put_at(world, third), DKV_OK);
     ck_assert_uint_eq(world_leader(world, SHARD), leader);
 }
 END_TEST

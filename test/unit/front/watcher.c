@@ -100,13 +100,10 @@ void do_put(struct world *w, uint32_t node, const char *key, const char *value)
 
 void find_here_and_elsewhere(struct world *w, uint32_t node, char here[16], char elsewhere[16])
 {
-    struct node *n = w->hosts[node].node;
     here[0] = '\0';
     elsewhere[0] = '\0';
-    for (int i = 0; here[0] == '\0' || elsewhere[0] == '\0'; i++) {
-        char key[16];
-        snprintf(key, sizeof key, "key%d", i);
-        bool has = node_replica(n, ring_find(node_ring(n), slice_str(key))) != NULL;
-        snprintf(has ? here : elsewhere, 16, "%s", key);
+    for (uint32_t shard = 1; here[0] == '\0' || elsewhere[0] == '\0'; shard++) {
+        ck_assert_uint_lt(shard, w->map->shard_count);
+        key_in(w, shard, world_replica(w, node, shard) != NULL ? here : elsewhere);
     }
 }
