@@ -33,13 +33,14 @@ void watches_init(struct watches *ws)
     *ws = (struct watches){.credit = TURN_CREDIT, .look_ms = UINT64_MAX};
     list_init(&ws->waiting);
     list_init(&ws->in_line);
-    list_init(&ws->parked);
+    for (size_t i = 0; i < WATCH_BUCKETS; i++) {
+        list_init(&ws->parked[i]);
+    }
 }
 
 void watches_fini(struct watches *ws)
 {
     ensure(list_empty(&ws->waiting));
-    ensure(list_empty(&ws->parked));
     ensure(ws->parts == 0);
     ensure(ws->asks == 0);
 }
@@ -608,7 +609,7 @@ static void watches_sweep(struct router *r)
         }
     }
     watch_ask_sweep(r, r->stopped);
-    bool none = list_empty(&ws->waiting) && list_empty(&ws->parked);
+    bool none = list_empty(&ws->waiting) && ws->asks == 0;
     ws->look_ms = none ? UINT64_MAX : router_now(r) + WATCH_LOOK_MS;
 }
 

@@ -27,23 +27,27 @@
 #ifndef DKV_FRONT_WATCH_H
 #define DKV_FRONT_WATCH_H
 
+#include "base/limits.h"
 #include "base/list.h"
 #include "proto/request.h"
 
 struct router;
 struct router_call;
 
+#define WATCH_BUCKETS (WATCH_ASKS_MAX / 32) /* at that bound a search costs as much as a question does */
+
 /* All watches of a router. */
 struct watches {
     struct link waiting; /* for an event */
     struct link in_line; /* of those, who waits for credit */
     size_t credit;       /* of this turn, in bytes read or what takes as long */
-    struct link parked;  /* asked of other nodes, for nobody */
     uint64_t parked_bytes;
     uint64_t parts;   /* shards waited for, over all watches */
     uint64_t asks;    /* questions to other nodes, for a watch or parked */
     uint64_t look_ms; /* when to look for deadlines and lost replicas; UINT64_MAX: nothing waits */
     uint32_t turn;    /* which shard comes first in the next answer, so that each does in its turn */
+    /* Asked of other nodes, for nobody; by a hash of key and place. */
+    struct link parked[WATCH_BUCKETS];
 };
 
 void watches_init(struct watches *ws); /* the caller's memory */

@@ -3,6 +3,7 @@
  *   ask -> heard: the watch goes on
  *       -> its watch is answered by another shard: parked -> taken over, on its way or answered
  *                                                         -> nobody wants it in time: freed */
+#include "base/hash.h"
 #include "base/mem.h"
 #include "front/watch_internal.h"
 
@@ -155,12 +156,20 @@ static bool ask_suits(const struct watch_ask *ask, const struct watch_part *part
            ask->by_prefix == q->by_prefix && slice_eq(buf_slice(&ask->key), q->key);
 }
 
-/* Linear in what is parked: what watches of this node asked in the last seconds. At their bound, one
- * search in vain takes the credit of a whole turn. */
+/* Where what part asks is parked. Its place does not move while a question is on its way. */
+static struct link *ask_bucket(const struct watch_part *part)
+{
+    struct router_call *call = part->watch->call;
+    const uint64_t what[] = {hash64(call->request.key), part->shard, part->place.index, part->place.ordinal};
+    return &call->router->watches.parked[hash64(slice_of(what, sizeof what)) % WATCH_BUCKETS];
+}
+
+/* Clients can choose keys of one bucket, so the search is paid for: at worst with a whole turn's credit. */
 static struct watch_ask *ask_find_parked(const struct watch_part *part)
 {
     struct watches *ws = &part->watch->call->router->watches;
-    for (struct link *item = ws->parked.next; item != &ws->parked; item = item->next) {
+    struct link *bucket = ask_bucket(part);
+    for (struct link *item = bucket->next; item != bucket; item = item->next) {
         watches_spend(ws, WATCH_STEP_COST);
         struct watch_ask *ask = CONTAINER(item, struct watch_ask, link);
         if (ask_suits(ask, part)) {
@@ -201,20 +210,24 @@ void watch_ask_park(struct watch_part *part)
     struct watch_ask *ask = part->ask;
     ask->part = NULL;
     ask->since_ms = router_now(ask->router);
-    list_push(&ask->router->watches.parked, &ask->link);
+    list_push(ask_bucket(part), &ask->link);
     part->ask = NULL;
     part->state = PART_IDLE;
 }
 
+/* No answer is kept without a body: where there are no bytes there is none. */
 void watch_ask_sweep(struct router *r, bool all)
 {
-    struct link *next;
+    struct watches *ws = &r->watches;
     uint64_t now = router_now(r);
-    for (struct link *item = r->watches.parked.next; item != &r->watches.parked; item = next) {
-        next = item->next;
-        struct watch_ask *ask = CONTAINER(item, struct watch_ask, link);
-        if (ask->answered && (all || now >= ask->since_ms + PARKED_MS)) {
-            ask_free(ask);
+    for (size_t i = 0; i < WATCH_BUCKETS && ws->parked_bytes > 0; i++) {
+        struct link *next;
+        for (struct link *item = ws->parked[i].next; item != &ws->parked[i]; item = next) {
+            next = item->next;
+            struct watch_ask *ask = CONTAINER(item, struct watch_ask, link);
+            if (ask->answered && (all || now >= ask->since_ms + PARKED_MS)) {
+                ask_free(ask);
+            }
         }
     }
 }

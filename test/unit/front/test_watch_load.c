@@ -44,6 +44,19 @@ static void crowd_end(struct watcher *all, size_t n)
     mem_free(all);
 }
 
+/* They hang up, and their node has noticed. */
+static void crowd_leave(struct watcher *all, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        router_abandon(&all[i].call);
+    }
+    for (size_t i = 0; i < n; i++) {
+        ck_assert_int_eq(watcher_wait(&all[i]), DKV_OK);
+        watcher_fini(&all[i]);
+    }
+    mem_free(all);
+}
+
 START_TEST(so_many_watches_wait_and_other_requests_are_served_all_the_same)
 {
     enum { SHARDS = 2, FIT = WATCH_PARTS_MAX / SHARDS };
@@ -80,7 +93,8 @@ START_TEST(as_many_watchers_as_fit_may_all_ask_again_where_shards_are_elsewhere)
     for (size_t i = 0; i < FIT; i++) {
         ck_assert_int_eq(watcher_wait(&all[i]), DKV_OK);
     }
-    ck_assert(!list_empty(&w->hosts[1].router->watches.parked));
+    ck_assert_uint_eq(w->hosts[1].router->watches.parts, 0);
+    ck_assert_uint_ge(w->hosts[1].router->watches.asks, FIT); /* so they are parked */
     for (size_t i = 0; i < FIT; i++) {
         all[i].n = 0;
         watcher_begin(&all[i], 1);
@@ -111,13 +125,7 @@ START_TEST(questions_of_watchers_who_left_are_bounded_and_leave_room_for_writes)
     }
     struct watcher *left = crowd_begin(&far, WATCH_ASKS_MAX);
     pass_ms(w, 300);
-    for (size_t i = 0; i < WATCH_ASKS_MAX; i++) {
-        router_abandon(&left[i].call);
-    }
-    for (size_t i = 0; i < WATCH_ASKS_MAX; i++) {
-        ck_assert_int_eq(watcher_wait(&left[i]), DKV_OK);
-        watcher_fini(&left[i]);
-    }
+    crowd_leave(left, WATCH_ASKS_MAX);
     ck_assert_int_eq(watcher_poll(&all, 1), DKV_LIMIT);
     ck_assert_int_eq(watcher_poll(&near, 1), DKV_OK);
     ck_assert_uint_eq(w->hosts[1].router->watches.asks, WATCH_ASKS_MAX);
@@ -127,10 +135,43 @@ START_TEST(questions_of_watchers_who_left_are_bounded_and_leave_room_for_writes)
     ck_assert_uint_eq(far.n, 1);
     pass_ms(w, 3000);
     ck_assert_int_eq(watcher_poll(&all, 1), DKV_OK);
-    mem_free(left);
     watcher_fini(&far);
     watcher_fini(&near);
     watcher_fini(&all);
+    world_free(w);
+}
+END_TEST
+
+/* Each of the many has asked for another key, and left. */
+START_TEST(parked_questions_of_others_cost_a_watcher_next_to_nothing)
+{
+    enum { LEFT = 10000, N = 100 };
+    static char keys[LEFT][32];
+    struct world *w = running(5, 4);
+    char here[16];
+    char elsewhere[16];
+    struct watcher far;
+    find_here_and_elsewhere(w, 1, here, elsewhere);
+    watcher_init(&far, w, elsewhere, false);
+    ck_assert_int_eq(watcher_poll(&far, 1), DKV_OK);
+    struct watcher *left = mem_zalloc(LEFT, sizeof *left);
+    ck_assert_ptr_nonnull(left);
+    for (size_t i = 0; i < LEFT; i++) {
+        snprintf(keys[i], sizeof keys[i], "{%s}%zu", elsewhere, i);
+        watcher_init(&left[i], w, keys[i], false);
+        buf_put(&left[i].cursor, buf_slice(&far.cursor));
+        watcher_begin(&left[i], 1);
+    }
+    pass_ms(w, 100);
+    crowd_leave(left, LEFT);
+    const struct watches *ws = &w->hosts[1].router->watches;
+    ck_assert_uint_eq(ws->asks, LEFT);
+    struct watcher *all = crowd_begin(&far, N);
+    (void)router_turn(w->hosts[1].router);
+    ck_assert_uint_eq(ws->asks, LEFT + N);
+    do_put(w, 1, elsewhere, "x");
+    crowd_end(all, N);
+    watcher_fini(&far);
     world_free(w);
 }
 END_TEST
@@ -355,6 +396,7 @@ Suite *watch_load_suite(void)
     tcase_add_test(t, so_many_watches_wait_and_other_requests_are_served_all_the_same);
     tcase_add_test(t, as_many_watchers_as_fit_may_all_ask_again_where_shards_are_elsewhere);
     tcase_add_loop_test(t, questions_of_watchers_who_left_are_bounded_and_leave_room_for_writes, 0, 2);
+    tcase_add_test(t, parked_questions_of_others_cost_a_watcher_next_to_nothing);
     tcase_add_loop_test(t, a_watcher_of_a_quiet_key_misses_nothing_on_a_busy_shard, 0, 2);
     tcase_add_test(t, an_event_wakes_all_who_want_it_and_nobody_else);
     tcase_add_loop_test(t, a_turn_serves_some_of_those_who_are_far_behind_and_the_next_ones_the_rest, 0, 2);
