@@ -1,5 +1,6 @@
 /* test_majority.c - a sound majority serves, whatever is wrong with the other node, in virtual time. */
 #include "base/log.h"
+#include "front/router_internal.h"
 #include "shard/node_disk.h"
 #include "shard/reconcile.h"
 #include "unit/front/ask.h"
@@ -439,6 +440,26 @@ START_TEST(a_watcher_is_sent_away_where_no_way_leads_round)
 }
 END_TEST
 
+/* The leader has no room for its questions, and says so at once. */
+START_TEST(a_way_round_that_refuses_is_tried_once_in_an_election_timeout)
+{
+    enum { TIMEOUTS = 5 };
+    struct watcher w;
+    watch_from(&w, third);
+    begin_trouble(FULL_DISK);
+    pass_ms(world, 3 * WORLD_ELECTION_MS);
+    world->hosts[leader].router->watches.parts += WATCH_PARTS_MAX;
+    const uint64_t before = net_sim_frames(world->net, third, leader, FRAME_REQUEST);
+    w.q.timeout_ms = TIMEOUTS * WORLD_ELECTION_MS;
+    ck_assert_int_eq(watcher_poll(&w, third), DKV_UNAVAILABLE);
+    const uint64_t asked = net_sim_frames(world->net, third, leader, FRAME_REQUEST) - before;
+    ck_assert_uint_gt(asked, 1);
+    ck_assert_uint_le(asked, TIMEOUTS);
+    world->hosts[leader].router->watches.parts -= WATCH_PARTS_MAX;
+    watcher_fini(&w);
+}
+END_TEST
+
 Suite *majority_suite(void)
 {
     Suite *s = suite_create("majority");
@@ -461,6 +482,7 @@ Suite *majority_suite(void)
     tcase_add_test(t, many_watchers_that_go_round_do_not_overfill_the_link);
     tcase_add_test(t, a_shard_that_is_left_behind_is_heard_beside_a_busy_one);
     tcase_add_loop_test(t, a_watcher_is_sent_away_where_no_way_leads_round, 0, 4);
+    tcase_add_test(t, a_way_round_that_refuses_is_tried_once_in_an_election_timeout);
     suite_add_tcase(s, t);
     return s;
 }
