@@ -13,7 +13,7 @@ key=${KEY_OF[1]}
 leader=$(leader_of "$key")
 wait_until 20 "times to live" quiet ctl -t 1s put "$key" long --ttl 1h
 
-reloads() { grep -c event=reloaded "$DIR/$leader.log" || true; }
+reloads() { times_logged "$leader" reloaded; }
 has_reloaded() { (($(reloads) > $1)); }
 
 # The leader says what time it thinks it is.

@@ -9,8 +9,7 @@ grep -q DKV_TEST_FLIP "$BIN/dkvd" || { say "needs a build with --enable-debug"; 
 export DKV_TEST_FLIP=fragile
 cluster_start
 
-count() { grep -c "event=$2" "$DIR/$1.log" || true; } # NAME EVENT
-has_more() { (($(count "$1" "$2") > $3)); }           # NAME EVENT COUNT
+has_more() { (($(times_logged "$1" "$2") > $3)); }           # NAME EVENT COUNT
 shard_row() { ctl -t 2s status -o json | sed 's/{"id":/\n&/g' | grep "^{\"id\":$SHARD,"; }
 
 # All three have hashed the state of one and the same index, and it is the same hash.
@@ -26,8 +25,8 @@ wait_until 20 "the first check of shard $SHARD" all_equal
 # Until the finding the wrong value can be read, so reads count from the log's line on: each is begun after it.
 flip_at() { # NAME
     local node=$1 found repaired
-    found=$(count "$node" drift_found)
-    repaired=$(count "$node" drift_repaired)
+    found=$(times_logged "$node" drift_found)
+    repaired=$(times_logged "$node" drift_repaired)
     node_signal USR2 "$node"
     wait_until 20 "$node to find it" has_more "$node" drift_found "$found"
     : >"$DIR/reads"
@@ -81,8 +80,8 @@ say "a node that cannot be repaired yet says so, and comes back in quarantine"
 for ((try = 1; try <= 5; try++)); do
     leader=$(leader_of fragile)
     node=$(replicas_of fragile | tr ' ' '\n' | grep -v "$leader" | head -n 1)
-    found=$(count "$node" drift_found)
-    repaired=$(count "$node" drift_repaired)
+    found=$(times_logged "$node" drift_found)
+    repaired=$(times_logged "$node" drift_repaired)
     node_signal USR2 "$node"
     wait_until 20 "$node to find it" has_more "$node" drift_found "$found"
     others STOP
@@ -97,11 +96,11 @@ ctl_at "$node" -t 5s status -o table | grep -q "quarantined:$node" || fail "$(ct
 expect 9 ctl_at "$node" -t 5s health
 [[ $OUT == *"shard $SHARD is quarantined here"* ]] || fail "$OUT"
 expect 5 ctl_at "$node" -t 2s -c stale get fragile
-remembered=$(count "$node" drift_remembered)
+remembered=$(times_logged "$node" drift_remembered)
 node_kill "$node"
 node_start "$node"
 wait_until 20 "$node to remember" has_more "$node" drift_remembered "$remembered"
-repaired=$(count "$node" drift_repaired)
+repaired=$(times_logged "$node" drift_repaired)
 expect 5 ctl_at "$node" -t 2s -c stale get fragile
 others CONT
 wait_until 60 "$node to be repaired" has_more "$node" drift_repaired "$repaired"

@@ -63,7 +63,7 @@ cluster_wait_ready
 expect_out Augsburg ctl get city
 
 say "snapshots that are removed under the running node are written again on request, though nothing is new"
-has_taken() { (($(grep -c event=snapshot_taken "$DIR/n1.log") == $1)); }
+has_taken() { (($(times_logged n1 snapshot_taken) == $1)); }
 expect 0 ctl snapshot
 wait_until 10 "snapshots of the shard and of group 0" has_taken 2
 rm "$DIR"/n1/snapshots/*.snap

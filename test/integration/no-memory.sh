@@ -8,9 +8,7 @@ NODES=1
 REPLICAS=1
 SHARDS=2
 cluster_init "$@"
-if has_sanitizers "$BIN/dkvctl"; then
-    say "NOT SHOWN: needs a build without sanitizers" && exit 77
-fi
+need_plain_build
 cluster_start
 cc -D_GNU_SOURCE -Wall -Werror -shared -fPIC -o "$DIR/starve.so" "$(dirname "$0")/../tools/starve.c" ||
     fail "starve.c does not compile"

@@ -9,7 +9,7 @@ cluster_plan
 disk_begin 250M
 cluster_start
 
-has_taken() { (($(grep -c event=snapshot_taken "$DIR/n1.log") == $1)); }
+has_taken() { (($(times_logged n1 snapshot_taken) == $1)); }
 expect_out OK ctl put city Ulm
 expect 0 ctl snapshot
 wait_until 10 "snapshots of the shard and of group 0" has_taken 2

@@ -14,7 +14,6 @@ live=$((keys * (value + 16)))
 bound=$((3 * live + 128 * 1024 * 1024))
 
 used() { du -sb "$DIR/$1" | cut -f 1; } # NAME
-taken() { grep -c 'event=snapshot_taken' "$DIR/$1.log" || true; } # NAME
 
 # Random bytes as base64: 6 bits of noise in each byte, and nothing that repeats.
 values() { # ROUND
@@ -34,7 +33,8 @@ for ((round = 1; round <= rounds; round++)); do
 done
 nodes_are_alive
 for name in "${NAMES[@]}"; do
-    (($(taken "$name") >= SHARDS)) || fail "$name took $(taken "$name") snapshots only"
+    taken=$(times_logged "$name" snapshot_taken)
+    ((taken >= SHARDS)) || fail "$name took $taken snapshots only"
 done
 say "$rounds times $((live >> 20)) MiB were written; at most $((most >> 20)) of $((bound >> 20)) MiB were used"
 

@@ -7,8 +7,7 @@ NODE_FLAGS=(--snapshot-bytes 1M)
 cluster_init "$@"
 cluster_start
 
-count() { grep -c "event=$2" "$DIR/$1.log" || true; } # NAME EVENT
-has_taken() { (($(count "$1" snapshot_taken) > $2)); } # NAME COUNT
+has_taken() { (($(times_logged "$1" snapshot_taken) > $2)); } # NAME COUNT
 
 keys=4000
 values() {
@@ -27,7 +26,7 @@ for ((round = 1; round <= 12; round++)); do
         break
     fi
 done
-has_taken n1 "$((2 * SHARDS))" || fail "n1 took $(count n1 snapshot_taken) snapshots in $round rounds"
+has_taken n1 "$((2 * SHARDS))" || fail "n1 took $(times_logged n1 snapshot_taken) snapshots in $round rounds"
 for shard in "${!KEY_OF[@]}"; do
     expect_out OK ctl put "${KEY_OF[$shard]}" "while n3 was away"
 done
@@ -38,7 +37,7 @@ for shard in "${!KEY_OF[@]}"; do
     expect_out "while n3 was away" ctl_at n3 get "${KEY_OF[$shard]}"
 done
 expect_logged n3 event=snapshot_installed
-say "after $round rounds n3 came back by $(count n3 snapshot_installed) snapshots"
+say "after $round rounds n3 came back by $(times_logged n3 snapshot_installed) snapshots"
 ctl_at n3 -t 60s scan key- >"$DIR/scanned" || fail "cannot scan at n3"
 cmp "$DIR/values" "$DIR/scanned" || fail "n3 has other values than were written"
 

@@ -207,6 +207,7 @@ ends_at_sigterm() { # PID WHAT [EXIT-CODES], as 143|6; else it is to end by the 
 }
 
 has_sanitizers() { grep -q '__[at]san_init' "$1"; } # PROGRAM
+need_plain_build() { ! has_sanitizers "$BIN/dkvd" || { say "NOT SHOWN: needs a build without sanitizers" && exit 77; }; }
 
 fills_up() { # PIPE: it is given more, and is full
     [[ $(LC_ALL=C dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock 2>&1) == *'temporarily unavailable'* ]]
@@ -439,6 +440,8 @@ expect_out() { # TEXT COMMAND...
 expect_logged() { # NAME TEXT
     wait_until 10 "the log of $1 to say $2" grep -qF -- "$2" "$DIR/$1.log"
 }
+
+times_logged() { grep -c "event=$2" "$DIR/$1.log" || true; } # NAME EVENT
 
 # A put to every shard.
 every_put_is_ok() { # WHAT
