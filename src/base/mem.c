@@ -115,6 +115,7 @@ void mem_free(void *p)
 
 void mem_for_much_data(void)
 {
+    mallopt(M_ARENA_MAX, 1); /* else the states that jobs build would all lie beside those they replace */
     mallopt(M_TRIM_THRESHOLD, 1 << 30);
     mallopt(M_TOP_PAD, HEAP_STEP_BYTES);
     atomic_store_explicit(&heap_end, (uintptr_t)sbrk(0), memory_order_relaxed);

@@ -43,7 +43,8 @@ static inline void mem_prefetch(const void *p, size_t len)
 /* For a process that holds much data and frees some of it all the time: from now on memory is given back to
  * the kernel rarely, because one such moment took 30 ms after a million deletes (doc/notes/store.md), and
  * what the heap grows by gets huge pages: fewer faults while it fills, and fewer misses when keys are looked
- * up. */
+ * up. All threads share that heap, so that what one frees is there for the others. Call it before any
+ * thread is started. */
 void mem_for_much_data(void);
 
 /* An allocation has failed in this process, at any time. */

@@ -75,6 +75,7 @@ integration_tests = \
 	test/integration/snapshot-disk.sh \
 	test/integration/snapshot-follower.sh \
 	test/integration/snapshot-kill.sh \
+	test/integration/snapshot-memory.sh \
 	test/integration/stuck-reader.sh \
 	test/integration/tally-can-fail.sh \
 	test/integration/terminal.sh \
