@@ -9,7 +9,7 @@ grep -q DKV_TEST_FLIP "$BIN/dkvd" || { say "needs a build with --enable-debug"; 
 export DKV_TEST_FLIP=fragile
 cluster_start
 
-has_more() { (($(times_logged "$1" "$2") > $3)); }           # NAME EVENT COUNT
+has_more() { (($(times_logged "$1" "$2") > $3)); } # NAME EVENT COUNT
 shard_row() { ctl -t 2s status -o json | sed 's/{"id":/\n&/g' | grep "^{\"id\":$SHARD,"; }
 
 # All three have hashed the state of one and the same index, and it is the same hash.
@@ -65,9 +65,9 @@ flip_at "$follower"
 
 say "the leader's memory fails"
 leader=$(leader_of fragile)
-lost=$(grep -c "event=leader_lost shard=$SHARD " "$DIR/$leader.log" || true)
+lost=$(times_logged "$leader" "leader_lost shard=$SHARD ")
 flip_at "$leader"
-(($(grep -c "event=leader_lost shard=$SHARD " "$DIR/$leader.log") > lost)) || fail "$leader led on"
+(($(times_logged "$leader" "leader_lost shard=$SHARD ") > lost)) || fail "$leader led on"
 expect_out OK ctl put fragile "written again"
 for name in "${NAMES[@]}"; do
     wait_until 20 "$name to serve it" serves_itself "$name" fragile

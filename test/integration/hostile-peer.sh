@@ -72,7 +72,7 @@ for shard in "${!KEY_OF[@]}"; do # of shards that n3 led the leader may have cha
     [[ $was == n3 || $was == "$is" ]] || fail "shard $shard went from $was to $is"
 done
 expect_logged n1 event=peer_bad_input
-lines=$(grep -c 'event=peer_bad_input' "$DIR/n1.log")
+lines=$(times_logged n1 peer_bad_input)
 ((lines <= 60)) || fail "$lines lines of log about bad input"
 expect_out meanwhile ctl get "$key"
 for name in "${NAMES[@]}"; do

@@ -12,9 +12,14 @@ value_kb=16
 
 has_started_again() { (($(times_logged n3 started) == 2)); }
 
+note_written() {
+    shard_table >"$DIR/written" && [[ $(grep -cE '^[0-9]+ n[0-9] [0-9]+$' "$DIR/written") == "$SHARDS" ]]
+}
+
 # For each shard the log tells of such an event that covers all that was written.
 has_logged_all() { # NAME EVENT-PATTERN
     local shard commit index
+    nodes_are_alive
     while read -r shard _ commit; do
         index=$(sed -nE "s/.*event=($2) shard=$shard index=([0-9]+) .*/\2/p" "$DIR/$1.log" | tail -n 1)
         ((${index:-0} >= commit)) || return 1
@@ -24,9 +29,8 @@ has_logged_all() { # NAME EVENT-PATTERN
 # All keys are written, and these nodes, which are all that are up, have them in snapshots.
 write_all() { # EXIT-CODE-OF-SNAPSHOT NAME...
     local name key
-    expect 0 ctl -t 60s bench --op get --clients 2 --fill --keys $keys --value-size $((value_kb << 10)) --seconds 1
-    shard_table >"$DIR/written"
-    [[ $(grep -cE '^[0-9]+ n[0-9] [0-9]+$' "$DIR/written") == "$SHARDS" ]] || fail "status says: $(<"$DIR/written")"
+    expect 0 ctl -t 60s bench --op get --clients 2 --fill --keys $keys --value-size $((value_kb << 10)) --seconds 0
+    wait_until 60 "the commit index of every shard" note_written
     for name in "${@:2}"; do
         for key in "${KEY_OF[@]}"; do
             wait_until 60 "$name to have the shard of $key" serves_itself "$name" "$key"
@@ -55,4 +59,5 @@ node_signal CONT n2
 wait_until 60 "n3 to take over all shards" has_logged_all n3 snapshot_installed
 after_kb=$(memory_peak n3)
 say "with $((keys * value_kb >> 10)) MiB of values n3 took $((before_kb >> 10)) MiB to start, and $((after_kb >> 10)) to catch up"
+((before_kb < 2 * keys * value_kb)) || fail "the start alone had room for a second copy: nothing was shown"
 ((after_kb < before_kb + keys * value_kb / 2)) || fail "that is room for a second copy of more than half of them"
