@@ -441,7 +441,7 @@ expect_logged() { # NAME TEXT
     wait_until 10 "the log of $1 to say $2" grep -qF -- "$2" "$DIR/$1.log"
 }
 
-times_logged() { grep -c "event=$2" "$DIR/$1.log" || true; } # NAME EVENT
+times_logged() { grep -c "event=$2" "$DIR/$1.log" || (($? == 1)); } # NAME EVENT; 0 is an answer, no log is none
 
 # A put to every shard.
 every_put_is_ok() { # WHAT
