@@ -421,7 +421,9 @@ START_TEST(a_busy_shard_keeps_no_other_from_being_heard)
         ck_assert_uint_eq(one.events, 1);
     }
     buf_put_u8(&one.seen, 0);
-    ck_assert_ptr_nonnull(strstr((const char *)one.seen.data, quiet));
+    char line[32];
+    snprintf(line, sizeof line, "PUT %s=", quiet); /* the busy key may begin with the quiet one */
+    ck_assert_ptr_nonnull(strstr((const char *)one.seen.data, line));
     watcher_fini(&one);
     world_free(w);
 }
