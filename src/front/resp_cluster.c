@@ -80,7 +80,7 @@ static void cluster_slots(struct resp_call *call)
         resp_put_text(&call->out, entrances.of[i].at.host);
         resp_put_number(&call->out, entrances.of[i].at.port);
         resp_put_text(&call->out, name);
-        resp_put_array(&call->out, 0);
+        resp_put_map(&call->out, 0);
     }
 }
 

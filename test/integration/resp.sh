@@ -39,6 +39,9 @@ as_redis -3
 expect 0 "$python" "$here/resp-random.py" "${DKV_TEST_SEED:-$RANDOM}" "$redis" "$(client_port n1)"
 say "$OUT"
 
+[[ $(cli n1 -3 --no-raw cluster slots | grep -c '4) (empty hash)$') == "$NODES" ]] ||
+    fail "in RESP3 a node of CLUSTER SLOTS does not end with a map"
+
 # dkv answers as Redis 7.0 does, which has no watch, lib-ver and io-thread.
 numbers_of() { # PORT
     redis-cli -p "$1" client info | tr ' ' '\n' | sed -n 's/=-\{0,1\}[0-9]*$//p' | grep -v name
