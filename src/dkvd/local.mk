@@ -3,6 +3,8 @@ bin_PROGRAMS += dkvd
 dkvd_SOURCES = \
 	src/dkvd/conf_file.c \
 	src/dkvd/conf_file.h \
+	src/dkvd/defrag.c \
+	src/dkvd/defrag.h \
 	src/dkvd/machine.c \
 	src/dkvd/machine.h \
 	src/dkvd/main.c \

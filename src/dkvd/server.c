@@ -12,11 +12,13 @@
 #include "base/clock.h"
 #include "base/deadline.h"
 #include "base/mem.h"
+#include "dkvd/defrag.h"
 #include "dkvd/machine.h"
 #include "front/door.h"
 #include "front/http.h"
 #include "net/lockfile.h"
 #include "net/net.h"
+#include "net/process.h"
 #include "shard/node.h"
 #include "store/events.h"
 
@@ -60,6 +62,7 @@ struct server {
     struct net_timer *timer;
     uint64_t due_ms; /* when the next turn should begin at the latest */
     struct machine_pace pace;
+    struct defrag defrag;
     struct net_listener *clients;
     struct net_listener *peers;
     enum stop stop;
@@ -376,6 +379,8 @@ static void server_on_turn(void *ctx)
     at = deadline_earlier(at, net_web_deadline(s->web));
     if (s->stop != STOP_NOT) {
         at = deadline_earlier(at, net_now_ms(s->net) + 10);
+    } else if (defrag_turn(&s->defrag, s->router, began_ms)) {
+        at = 0;
     }
     s->due_ms = at > began_ms ? at : began_ms;
     net_timer_set(s->timer, at);
@@ -501,6 +506,7 @@ static int server_open_doors(struct server *s)
         .version = DKV_VERSION,
         .ctx = s,
         .now_ms = server_now,
+        .resident = process_resident,
     };
     if (net_random(config.identity, sizeof config.identity) != DKV_OK) {
         log_error("event=start_failed reason=\"the kernel gives no random numbers\"");
@@ -570,6 +576,7 @@ static int server_start(struct server *s)
 
 static void server_fini(struct server *s)
 {
+    defrag_fini(&s->defrag);
     http_free(s->http);
     router_free(s->router);
     if (s->disk != NULL) {

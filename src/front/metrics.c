@@ -133,6 +133,8 @@ static void metrics_door(struct page *p, const struct router *r)
     page_single(p, "dkv_memory_bytes", "gauge", "What counts against --max-memory.", router_memory(r));
     page_single(p, "dkv_memory_limit_bytes", "gauge", "Over so many puts are refused.",
                 r->config.limits.memory);
+    page_single(p, "dkv_memory_resident_bytes", "gauge", "What the process has of the machine; 0: not known.",
+                r->config.resident());
     page_single(p, "dkv_forwarded_total", "counter", "Requests, or parts of them, sent on to other nodes.",
                 r->forwarded);
 }
@@ -161,13 +163,13 @@ static uint64_t metrics_applied(const struct node *n, uint32_t i)
 
 static uint64_t metrics_keys(const struct node *n, uint32_t i)
 {
-    const struct state *state = replica_state(node_replica_at(n, i));
+    const struct state *state = node_state_at(n, i);
     return state == NULL ? 0 : state_keys(state);
 }
 
 static uint64_t metrics_bytes(const struct node *n, uint32_t i)
 {
-    const struct state *state = replica_state(node_replica_at(n, i));
+    const struct state *state = node_state_at(n, i);
     return state == NULL ? 0 : state_bytes(state);
 }
 

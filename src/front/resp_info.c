@@ -15,8 +15,7 @@ static uint64_t info_keys(const struct node *n)
 {
     uint64_t keys = 0;
     for (uint32_t i = 0; i < node_replica_count(n); i++) {
-        struct replica *r = node_replica_at(n, i);
-        const struct state *state = r == NULL ? NULL : replica_state(r);
+        const struct state *state = node_state_at(n, i);
         keys += state == NULL ? 0 : state_keys(state);
     }
     return keys;
@@ -40,6 +39,7 @@ static void info_memory(const struct door *d, struct buf *out)
     uint64_t limit = d->router->config.limits.memory;
     buf_printf(out, "used_memory:%" PRIu64 "\r\nused_memory_human:%.2fM\r\nmaxmemory:%" PRIu64 "\r\n", used,
                (double)used / (1 << 20), limit == UINT64_MAX ? 0 : limit);
+    buf_printf(out, "used_memory_rss:%" PRIu64 "\r\n", d->router->config.resident());
 }
 
 static void info_persistence(const struct door *d, struct buf *out)

@@ -92,6 +92,11 @@ uint64_t router_memory(const struct router *r)
     return node_memory(r->config.node) + r->pending_bytes;
 }
 
+uint64_t router_memory_limit(const struct router *r)
+{
+    return r->config.limits.memory;
+}
+
 uint64_t router_memory_part(const struct router *r, uint32_t part)
 {
     uint64_t bytes = r->config.limits.memory / part;

@@ -98,6 +98,7 @@ struct router_config {
     struct router_limits limits;
     void *ctx;
     uint64_t (*now_ms)(void *ctx);
+    uint64_t (*resident)(void); /* bytes of memory that the process has; 0: not known */
 };
 
 struct router *router_new(const struct router_config *config); /* NULL: no memory */
@@ -113,6 +114,9 @@ void router_set_limits(struct router *r, const struct router_limits *limits);
 /* What counts against the limit: about what the states and logs of this node and the writes that wait here
  * take. */
 uint64_t router_memory(const struct router *r);
+
+/* That limit; UINT64_MAX: none. */
+uint64_t router_memory_limit(const struct router *r);
 
 /* That limit divided by part, but NODE_PART_BYTES_MIN at least: the bound of buffers that come on top of
  * it. */

@@ -16,6 +16,8 @@
 #define FIELD_FLAGS   9
 #define FIELD_THREADS 20
 #define FIELD_START   22
+#define FIELD_PAGES   24
+#define STAT_BYTES    1024
 #define FLAG_EXITING  4u /* PF_EXITING of the kernel */
 
 const int process_end_signals[PROCESS_END_SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
@@ -30,17 +32,23 @@ static struct slice process_field(const char *stat, int number)
     return at == NULL ? slice_of(NULL, 0) : slice_of(at + 1, strcspn(at + 1, " \n"));
 }
 
-struct process process_look(pid_t pid)
+/* Empty, if it cannot be read. */
+static void process_read(const char *path, char stat[STAT_BYTES])
 {
-    char path[64];
-    char stat[1024];
-    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? -1 : read(fd, stat, sizeof stat - 1);
+    ssize_t got = fd < 0 ? -1 : read(fd, stat, STAT_BYTES - 1);
     if (fd >= 0) {
         close(fd);
     }
     stat[got < 0 ? 0 : got] = '\0';
+}
+
+struct process process_look(pid_t pid)
+{
+    char path[64];
+    char stat[STAT_BYTES];
+    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+    process_read(path, stat);
     struct slice state = process_field(stat, FIELD_STATE);
     uint64_t parent = 0;
     uint64_t flags = 0;
@@ -56,6 +64,15 @@ struct process process_look(pid_t pid)
     bool is_over = (p.state == 'Z' || p.state == 'X') && threads <= 1; /* the state is its first thread's */
     p.is_ending = (flags & FLAG_EXITING) != 0 && !is_over;
     return p;
+}
+
+uint64_t process_resident(void)
+{
+    char stat[STAT_BYTES];
+    uint64_t pages = 0;
+    process_read("/proc/self/stat", stat);
+    bool is_told = text_parse_u64(process_field(stat, FIELD_PAGES), &pages) == DKV_OK;
+    return is_told ? pages * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }
 
 bool process_sees_itself(void)

@@ -22,6 +22,9 @@ struct process {
 /* All zeroes: there is none, or none that this user may see. */
 struct process process_look(pid_t pid);
 
+/* Bytes of memory that this process has resident; 0: /proc does not tell. */
+uint64_t process_resident(void);
+
 /* /proc is there, and not that of another pid namespace, whose numbers are those of other processes. */
 bool process_sees_itself(void);
 

@@ -26,6 +26,12 @@ struct replica *node_replica_at(const struct node *n, uint32_t i)
     return n->seats[i].replica;
 }
 
+struct state *node_state_at(const struct node *n, uint32_t i)
+{
+    struct replica *r = node_replica_at(n, i);
+    return r == NULL ? NULL : replica_state(r);
+}
+
 uint64_t node_leader_changes(const struct node *n, uint32_t i)
 {
     ensure(i < n->seat_count);

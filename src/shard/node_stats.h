@@ -21,6 +21,9 @@ void node_stats(const struct node *n, struct node_stats *out);
 uint32_t node_replica_count(const struct node *n);
 struct replica *node_replica_at(const struct node *n, uint32_t i); /* NULL: not started yet */
 
+/* The state of that one. NULL: not started yet, or the meta group. */
+struct state *node_state_at(const struct node *n, uint32_t i);
+
 /* How often the replica there has come to know another leader than before. */
 uint64_t node_leader_changes(const struct node *n, uint32_t i);
 

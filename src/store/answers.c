@@ -120,6 +120,11 @@ struct tree *answers_tree(struct answers *c)
     return c->tree;
 }
 
+struct tree *answers_due_tree(struct answers *c)
+{
+    return c->due;
+}
+
 /* ---- records ------------------------------------------------------------------------------------------ */
 
 static struct slice answers_key(const uint8_t *name, uint64_t sequence, uint8_t key[ANSWERS_KEY_BYTES])

@@ -20,6 +20,7 @@ struct answers; /* opaque */
 struct answers *answers_new(void); /* NULL: no memory */
 void answers_free(struct answers *c);
 struct tree *answers_tree(struct answers *c);
+struct tree *answers_due_tree(struct answers *c); /* derived from that table; for sweeps */
 
 enum answers_verdict {
     ANSWERS_NEW,      /* apply it, then answers_keep() its answer */

@@ -70,6 +70,17 @@ struct tree *events_tree(struct events *e)
     return e->tree;
 }
 
+bool events_sweep(struct events *e, struct sweep *sweep)
+{
+    bool has_more = tree_sweep(e->tree, sweep);
+    if (e->page != NULL) {
+        struct tree_cursor end;
+        tree_seek_end(e->tree, &end);
+        e->page = tree_prev(&end);
+    }
+    return has_more;
+}
+
 /* A page has its full size from the third on, however little is in it. */
 uint64_t events_memory(const struct events *e)
 {

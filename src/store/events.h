@@ -30,7 +30,8 @@ struct events *events_new(uint32_t shards);
 uint64_t events_bytes_max(uint32_t shards);
 void events_free(struct events *e);
 struct tree *events_tree(struct events *e);
-uint64_t events_memory(const struct events *e); /* about what it takes */
+bool events_sweep(struct events *e, struct sweep *sweep); /* in the place of tree_sweep() on that tree */
+uint64_t events_memory(const struct events *e);           /* about what it takes */
 
 /* The ring begins: of entries up to index it knows nothing (events_gone() says index at least). From now on,
  * and never before, the tree holds a record that says so, also when that is 0. Once. DKV_NO_MEMORY. */

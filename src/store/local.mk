@@ -17,6 +17,7 @@ libstore_a_SOURCES = \
 	src/store/snapshot.c src/store/snapshot.h \
 	src/store/state.c src/store/state.h src/store/state_internal.h \
 	src/store/state_load.c \
+	src/store/sweep.c src/store/sweep.h \
 	src/store/tree.c src/store/tree.h
 
 # Not installed and no tests: their figures are in doc/notes/store.md.

@@ -34,10 +34,10 @@ bool reclaim_is_seen(const struct reclaim *r, const struct reclaim_item *item)
     return newest != NULL && item->born <= newest->generation;
 }
 
-static void reclaim_hang(struct reclaim_view *view, struct reclaim_item *item)
+static void reclaim_hang(struct reclaim_item **list, struct reclaim_item *item)
 {
-    item->next = view->items;
-    view->items = item;
+    item->next = *list;
+    *list = item;
 }
 
 void reclaim_drop(struct reclaim *r, struct reclaim_item *item)
@@ -47,8 +47,34 @@ void reclaim_drop(struct reclaim *r, struct reclaim_item *item)
         mem_free(item);
         return;
     }
-    reclaim_hang(reclaim_newest(r), item);
+    reclaim_hang(&reclaim_newest(r)->items, item);
     r->held++;
+}
+
+void reclaim_set_aside(struct reclaim *r, struct reclaim_item *item, struct reclaim_item **aside)
+{
+    if (reclaim_is_seen(r, item)) {
+        reclaim_drop(r, item);
+    } else {
+        reclaim_hang(aside, item);
+    }
+}
+
+bool reclaim_free_aside(struct reclaim_item **aside)
+{
+    for (uint64_t cost = 0; *aside != NULL && cost < RECLAIM_SLICE; cost++) {
+        struct reclaim_item *item = *aside;
+        *aside = item->next;
+        cost += item->pages;
+        mem_free(item);
+    }
+    return *aside == NULL;
+}
+
+void reclaim_free_all(struct reclaim_item *aside)
+{
+    while (!reclaim_free_aside(&aside)) {
+    }
 }
 
 void reclaim_open(struct reclaim *r, struct reclaim_view *view)
@@ -78,7 +104,7 @@ bool reclaim_close(struct reclaim *r, struct reclaim_view *view)
         struct reclaim_item *item = view->items;
         view->items = item->next;
         if (older != NULL && item->born <= older->generation) {
-            reclaim_hang(older, item);
+            reclaim_hang(&older->items, item);
             continue;
         }
         cost += item->pages;

@@ -38,9 +38,9 @@ struct reclaim_view {
     struct reclaim_item *items; /* private: dropped while this view was the newest that saw them */
 };
 
-/* What one call of reclaim_close() may do: items and whole pages of 4 KiB, together. Measured: 46
- * microseconds, at worst 131; a single value of 1 MiB takes 113, at worst 204, and is all of its slice
- * (doc/notes/store.md). */
+/* What one slice of freeing may do: items and whole pages of 4 KiB, together. Measured: 46 microseconds, at
+ * worst 131; a single value of 1 MiB takes 113, at worst 204, and is all of its slice (doc/notes/store.md).
+ */
 #define RECLAIM_SLICE 256u
 
 /* The caller's memory; no view is out. */
@@ -60,6 +60,15 @@ bool reclaim_is_seen(const struct reclaim *r, const struct reclaim_item *item);
 
 /* item is replaced: freed at once or after the last view that sees it. Takes it. */
 void reclaim_drop(struct reclaim *r, struct reclaim_item *item);
+
+/* The same, but what would be freed at once joins the list *aside, which is NULL when it is empty. */
+void reclaim_set_aside(struct reclaim *r, struct reclaim_item *item, struct reclaim_item **aside);
+
+/* Free one slice of such a list; false: call again. */
+bool reclaim_free_aside(struct reclaim_item **aside);
+
+/* All of it, however long that takes. */
+void reclaim_free_all(struct reclaim_item *aside);
 
 /* O(1). The view is the caller's memory. */
 void reclaim_open(struct reclaim *r, struct reclaim_view *view);

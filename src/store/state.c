@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
+#include "store/sweep.h"
 #include "topo/ring.h"
 
 struct state_view {
@@ -66,6 +67,14 @@ struct tree *state_tree(const struct state *s, enum state_table table)
         break;
     }
     return s->keys;
+}
+
+struct tree *state_tree_at(const struct state *s, unsigned number)
+{
+    if (number < STATE_KEYS) {
+        return s->due;
+    }
+    return number < STATE_TABLES_END ? state_tree(s, (enum state_table)number) : answers_due_tree(s->answers);
 }
 
 bool state_owns(const struct state *s, struct slice key)
@@ -227,6 +236,11 @@ uint64_t state_memory(const struct state *s)
            tree_memory(s->locks) + events_memory(s->events) + tree_memory(s->due);
 }
 
+uint64_t state_held(const struct state *s)
+{
+    return tree_keys(s->keys) == 0 ? 0 : tree_memory(s->keys) / tree_keys(s->keys) * tree_held(s->keys);
+}
+
 uint64_t state_answers_memory_if_due(const struct state *s, uint64_t log_time)
 {
     return answers_next_due(s->answers) < log_time ? answers_memory(s->answers) : 0;
@@ -236,6 +250,16 @@ bool state_recall(const struct state *s, const struct write_id *id, uint64_t log
                   struct state_result *out)
 {
     return answers_recall(s->answers, id, log_time, out);
+}
+
+bool state_sweep(struct state *s, struct sweep *sweep)
+{
+    bool has_more = sweep->tree == STATE_EVENTS ? events_sweep(s->events, sweep)
+                                                : tree_sweep(state_tree_at(s, sweep->tree), sweep);
+    if (!has_more) {
+        sweep->tree = (sweep->tree + 1) % STATE_TREES;
+    }
+    return has_more || sweep->tree != 0;
 }
 
 /* ---- views -------------------------------------------------------------------------------------------- */

@@ -14,6 +14,7 @@
 
 struct events;
 struct ring;
+struct sweep;
 struct token;
 struct state;      /* opaque */
 struct state_view; /* opaque: a frozen state, O(1) to take */
@@ -70,8 +71,8 @@ enum state_table {
 };
 #define STATE_TABLES_END 6
 
-/* One key as it is now. Slices are valid until the next apply. In a snapshot also a record of another table,
- * of which that table's module says what its parts mean. */
+/* One key as it is now. Slices are valid until the next apply or sweep. In a snapshot also a record of
+ * another table, of which that table's module says what its parts mean. */
 struct state_item {
     enum state_table table;
     struct slice key;
@@ -113,12 +114,19 @@ uint64_t state_locks(const struct state *s);
 uint64_t state_bytes(const struct state *s);  /* of keys and values */
 uint64_t state_memory(const struct state *s); /* about what all tables take, with all around them */
 
+/* Bytes of keys that views alone still see, if those are as long as the others. */
+uint64_t state_held(const struct state *s);
+
 /* What remembered answers take, if a write at that log time would look for some to forget; else 0. */
 uint64_t state_answers_memory_if_due(const struct state *s, uint64_t log_time);
 
 /* Is the answer to that write still kept at that log time? Then *out is what a copy of it would get. */
 bool state_recall(const struct state *s, const struct write_id *id, uint64_t log_time,
                   struct state_result *out);
+
+/* The next step of a sweep (store/sweep.h). It changes nothing that can be read, but ends the life of slices
+ * as an apply does. False: it is through, and stands at the beginning again, of this or any other state. */
+bool state_sweep(struct state *s, struct sweep *sweep);
 
 /* A frozen view: writes go on, the view does not change. Only one thread may use one view; state_view_close()
  * runs on the loop's thread and frees what only the view still held, in slices of at most 200 microseconds:

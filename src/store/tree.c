@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "store/node.h"
+#include "store/sweep.h"
 
 /* What a record takes besides its own bytes of key and value: its head, its place in a leaf, the allocator's
  * share. Measured: 81 to 85 bytes with a million keys, in order and not (doc/notes/store.md). */
@@ -534,6 +535,63 @@ const struct record *tree_prev(struct tree_cursor *c)
     }
     c->at[c->depth - 1]--;
     return c->node[c->depth - 1]->records[c->at[c->depth - 1]];
+}
+
+/* Returns what takes the place of item, a node or a record of so many bytes: without memory item itself. */
+static void *tree_move(struct tree *t, struct sweep *sweep, struct reclaim_item *item, size_t bytes)
+{
+    struct reclaim_item *copy = mem_copy(item);
+    if (copy == NULL) {
+        return item;
+    }
+    reclaim_born(&t->reclaim, copy, bytes);
+    reclaim_set_aside(&t->reclaim, item, &sweep->originals);
+    return copy;
+}
+
+/* *link lies in a node that no view sees. Returns the bytes that were to be moved. */
+static size_t tree_sweep_record(struct tree *t, struct sweep *sweep, struct record **link)
+{
+    if (sweep_stripe_of(*link) != sweep->stripe) {
+        return 0;
+    }
+    size_t bytes = record_size(*link);
+    *link = tree_move(t, sweep, &(*link)->item, bytes);
+    return bytes;
+}
+
+/* Some records of a leaf that no view sees. True: there are more. */
+static bool tree_sweep_leaf(struct tree *t, struct sweep *sweep, struct node *leaf)
+{
+    for (size_t bytes = 0; sweep->way[0] < leaf->count && bytes < SWEEP_STEP_BYTES; sweep->way[0]++) {
+        bytes += tree_sweep_record(t, sweep, &leaf->records[sweep->way[0]]);
+    }
+    return sweep->way[0] < leaf->count;
+}
+
+bool tree_sweep(struct tree *t, struct sweep *sweep)
+{
+    struct node *fork = NULL; /* the lowest on the way that has a child behind the one taken */
+    for (struct node **link = &t->root; *link != NULL && tree_own(t, link) == DKV_OK;) {
+        if (sweep_stripe_of(*link) == sweep->stripe) {
+            *link = tree_move(t, sweep, &(*link)->item, node_size(*link));
+        }
+        struct node *n = *link;
+        if (n->level == 0) {
+            if (tree_sweep_leaf(t, sweep, n)) {
+                return true;
+            }
+            break;
+        }
+        bool is_fork = sweep->way[n->level] < n->count;
+        fork = is_fork ? n : fork;
+        link = &n->children[is_fork ? sweep->way[n->level] : n->count];
+    }
+    memset(sweep->way, 0, fork == NULL ? sizeof sweep->way : fork->level);
+    if (fork != NULL) {
+        (void)tree_sweep_record(t, sweep, &fork->records[sweep->way[fork->level]++]);
+    }
+    return fork != NULL;
 }
 
 struct tree_view *tree_view_open(struct tree *t)

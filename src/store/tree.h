@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "store/record.h"
 
+struct sweep;
 struct tree;
 struct tree_view;
 struct node;
@@ -92,6 +93,12 @@ void tree_seek_end(const struct tree *t, struct tree_cursor *c);
 
 /* The record before c, which then stands before it; NULL: there is none. Not after tree_next() said NULL. */
 const struct record *tree_prev(struct tree_cursor *c);
+
+/* The next step of a sweep: of one leaf and the way to it, move what lies in the stripe; where an allocation
+ * fails, it stays. To cursors and to pointers at records that is a change of every key. False: it was the
+ * last leaf, and the sweep stands at the first again. If the tree changes between steps, or another takes
+ * its place, some leaves may be passed over or come twice. */
+bool tree_sweep(struct tree *t, struct sweep *sweep);
 
 /* Freeze the content of this moment. NULL: no memory. */
 struct tree_view *tree_view_open(struct tree *t);

@@ -18,6 +18,7 @@ integration_tests = \
 	test/integration/bounded-memory.sh \
 	test/integration/damaged-journal.sh \
 	test/integration/data-commands.sh \
+	test/integration/defrag.sh \
 	test/integration/failed-disk.sh \
 	test/integration/docs-pages.sh \
 	test/integration/drift.sh \

@@ -53,6 +53,16 @@ expect 3 ctl_at "$leader" get missing-key
 [[ $(sample "$leader" dkv_requests_total 'op="get",code="10"') == 1 ]] || fail "a miss did not count"
 ! ctl_at "$leader" metrics | grep -E "secret-value|missing-key|${KEY_OF[1]}" || fail "a key or value is in the text"
 
+say "what is resident is told to Prometheus and to Redis clients"
+resident=$(sample "$leader" dkv_memory_resident_bytes '')
+exec {redis}<>"/dev/tcp/127.0.0.1/$(client_port "$leader")"
+printf 'INFO memory\r\nQUIT\r\n' >&"$redis"
+for bytes in "$resident" "$(sed -nE 's/^used_memory_rss:([0-9]+).*/\1/p' <&"$redis")"; do
+    peak=$(($(memory_peak "$leader") << 10))
+    ((bytes > peak / 2 && bytes < peak * 2)) || fail "$bytes bytes, though the kernel says that it had $peak at most"
+done
+exec {redis}>&-
+
 say "doc/metrics.md says what there is"
 for name in "${NAMES[@]}"; do
     expect_out OK ctl_at "$name" put "${KEY_OF[1]}" value

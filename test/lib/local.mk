@@ -6,4 +6,5 @@ libtest_a_SOURCES = \
 	test/lib/memjobs.c test/lib/memjobs.h \
 	test/lib/pipe.c test/lib/pipe.h \
 	test/lib/ring_of.h \
-	test/lib/seeds.c test/lib/seeds.h
+	test/lib/seeds.c test/lib/seeds.h \
+	test/lib/sweep_all.h

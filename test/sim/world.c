@@ -3,12 +3,15 @@
 
 #include "base/deadline.h"
 #include "base/mem.h"
+#include "lib/sweep_all.h"
 #include "shard/node_internal.h"
+#include "shard/node_stats.h"
 
 #include <stdio.h>
 
 #define TURNS_MAX         8  /* of a node in one step, until nothing is left to do */
 #define DELIVER_MAX       16 /* arrivals handed over in one step */
+#define SWEEP_TURNS       4096u
 #define CLOSED_MS         1000000u
 #define REAP_STEPS        100000
 #define SEGMENT_BYTES_SIM (64u << 10)
@@ -80,6 +83,12 @@ void world_free(struct world *w)
 }
 
 /* ---- what a node is handed ---------------------------------------------------------------------------- */
+
+/* A host has no process of its own. */
+static uint64_t host_resident(void)
+{
+    return 0;
+}
 
 static uint64_t host_now(void *ctx)
 {
@@ -211,6 +220,17 @@ static void host_check_sleepers(const struct host *h)
     }
 }
 
+/* As dkvd may at the end of any turn (dkvd/defrag.h): a sanitizer finds who kept a slice of a state. */
+static void host_sweep(const struct host *h)
+{
+    for (uint32_t i = 0; i < node_replica_count(h->node); i++) {
+        struct state *state = node_state_at(h->node, i);
+        if (state != NULL) {
+            reclaim_free_all(sweep_all(state));
+        }
+    }
+}
+
 static void host_turn(struct host *h)
 {
     bool more = true;
@@ -226,6 +246,9 @@ static void host_turn(struct host *h)
         h->pause_until = h->world->now_ms + 1 + rng_below(&h->world->rng, 3);
     }
     door_turn(h->door);
+    if (!h->world->measured && ++h->turns % SWEEP_TURNS == 0) {
+        host_sweep(h);
+    }
     if (h->leave_ms != 0 && h->ended == 0) {
         host_leave(h);
     }
@@ -310,8 +333,12 @@ void world_start(struct world *w, uint32_t id)
         h->jobs = NULL;
         return;
     }
-    struct router_config router = {
-        .node = h->node, .election_ms = WORLD_ELECTION_MS, .version = "sim", .ctx = h, .now_ms = host_now};
+    struct router_config router = {.node = h->node,
+                                   .election_ms = WORLD_ELECTION_MS,
+                                   .version = "sim",
+                                   .ctx = h,
+                                   .now_ms = host_now,
+                                   .resident = host_resident};
     struct rng identity = w->rng; /* a copy: nothing is drawn */
     for (size_t i = 0; i < sizeof router.identity; i++) {
         router.identity[i] = (uint8_t)rng_next(&identity);

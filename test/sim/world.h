@@ -37,6 +37,7 @@ struct host {
     uint64_t wake_ms;    /* the last one ends then */
     uint64_t write_ms;   /* each write takes at least so long; the owner's */
     bool hangs;          /* no write and no job ends; the owner's */
+    uint32_t turns;      /* that it has taken */
     uint32_t level;      /* feature level of its program; 0: the newest */
     unsigned ended;      /* it ended itself with this exit code (enum fatal); 0: it did not */
     char why[256];       /* and said this */

@@ -16,6 +16,7 @@ test_store_SOURCES = \
 	test/unit/store/test_snapshot_tables.c \
 	test/unit/store/test_snapshot_thread.c \
 	test/unit/store/test_state.c \
+	test/unit/store/test_sweep.c \
 	test/unit/store/test_tree.c \
 	test/unit/store/test_twin.c
 test_store_CPPFLAGS = $(AM_CPPFLAGS) -DTEST_DATA='"$(abs_top_srcdir)/test/data"'

@@ -15,6 +15,7 @@ Suite *snapshot_suite(void);
 Suite *snapshot_tables_suite(void);
 Suite *snapshot_thread_suite(void);
 Suite *state_suite(void);
+Suite *sweep_suite(void);
 Suite *tree_suite(void);
 Suite *twin_suite(void);
 
@@ -24,6 +25,7 @@ int main(void)
     srunner_add_suite(runner, node_suite());
     srunner_add_suite(runner, tree_suite());
     srunner_add_suite(runner, state_suite());
+    srunner_add_suite(runner, sweep_suite());
     srunner_add_suite(runner, apply_suite());
     srunner_add_suite(runner, apply_many_suite());
     srunner_add_suite(runner, twin_suite());

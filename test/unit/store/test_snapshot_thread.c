@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "lib/asserts.h"
 #include "lib/ring_of.h"
+#include "lib/sweep_all.h"
 #include "store/snapshot.h"
 #include "topo/ring.h"
 
@@ -112,6 +113,9 @@ START_TEST(a_snapshot_is_of_its_moment_while_another_thread_overwrites_everythin
         struct writing w = {.view = view, .index = index};
         pthread_t thread;
         ck_assert_int_eq(pthread_create(&thread, NULL, write_snapshot, &w), 0);
+        if (round == 0) {
+            reclaim_free_all(sweep_all(s));
+        }
         for (unsigned i = 0; i < KEYS || !atomic_load(&w.done); i++) {
             put(s, version, ++index, i * 7 % KEYS);
         }

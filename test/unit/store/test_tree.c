@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "lib/asserts.h"
+#include "store/sweep.h"
 #include "store/tree.h"
 
 #include <pthread.h>
@@ -182,6 +183,7 @@ struct duel {
     struct tree *tree;
     struct twin *twin;
     struct frozen frozen[TWIN_VIEWS];
+    struct sweep sweep;
 };
 
 static void duel_begin(struct duel *d)
@@ -205,6 +207,7 @@ static void duel_end(struct duel *d)
         mem_free(d->frozen[i].twin);
     }
     ck_assert_uint_eq(tree_held(d->tree), 0);
+    reclaim_free_all(d->sweep.originals);
     tree_free(d->tree);
     mem_free(d->twin);
 }
@@ -247,6 +250,16 @@ static void duel_step(struct duel *d, uint64_t id, unsigned puts)
     ensure(tree_keys(d->tree) == d->twin->n);
 }
 
+/* One step of a sweep that goes on for ever, in stripes that have something. */
+static void duel_sweep(struct duel *d)
+{
+    if (!tree_sweep(d->tree, &d->sweep) && d->twin->n > 0) {
+        const struct entry *e = &d->twin->entries[rng_below(&d->rng, d->twin->n)];
+        reclaim_free_all(d->sweep.originals);
+        d->sweep = (struct sweep){.stripe = sweep_stripe_of(tree_find(d->tree, entry_key(e)))};
+    }
+}
+
 static void duel_compare(struct duel *d)
 {
     uint8_t text[TWIN_KEY_BYTES];
@@ -266,7 +279,7 @@ static void duel_compare(struct duel *d)
     }
 }
 
-START_TEST(random_changes_and_views_agree_with_a_sorted_array)
+START_TEST(random_changes_views_and_sweeps_agree_with_a_sorted_array)
 {
     static const unsigned puts[] = {90, 20, 60, 5, 80, 0}; /* it grows and shrinks, to nothing in the end */
     struct duel d;
@@ -275,6 +288,9 @@ START_TEST(random_changes_and_views_agree_with_a_sorted_array)
     for (size_t phase = 0; phase < sizeof puts / sizeof puts[0]; phase++) {
         for (unsigned step = 0; step < 20000; step++) {
             duel_step(&d, id++, puts[phase]);
+            if (step % 100 == 0) {
+                duel_sweep(&d);
+            }
             if (rng_below(&d.rng, 300) == 0) {
                 frozen_toggle(d.tree, d.twin, &d.frozen[rng_below(&d.rng, TWIN_VIEWS)]);
             }
@@ -551,7 +567,7 @@ Suite *tree_suite(void)
     tcase_add_test(t, an_empty_tree_has_nothing_and_a_view_of_it_stays_empty);
     tcase_add_test(t, bytes_counts_keys_and_values);
     tcase_add_test(t, a_value_is_overwritten_in_place_unless_a_view_sees_it);
-    tcase_add_test(t, random_changes_and_views_agree_with_a_sorted_array);
+    tcase_add_test(t, random_changes_views_and_sweeps_agree_with_a_sorted_array);
     tcase_add_test(t, every_order_of_filling_and_emptying_keeps_the_tree_sound);
     tcase_add_test(t, every_failed_allocation_leaves_the_content_as_it_was);
     tcase_add_test(t, an_empty_tree_survives_every_failed_allocation);

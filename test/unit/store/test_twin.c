@@ -3,6 +3,7 @@
 #include "base/rng.h"
 #include "lib/asserts.h"
 #include "lib/ring_of.h"
+#include "lib/sweep_all.h"
 #include "proto/txn.h"
 #include "store/events.h"
 #include "store/snapshot.h"
@@ -758,6 +759,9 @@ START_TEST(random_commands_of_version_2_agree_with_arrays)
             save_and_load(&s, ring);
             assert_keys(s, w);
             assert_events(s, w, 0);
+        }
+        if (step % 50 == 0) {
+            reclaim_free_all(sweep_all(s));
         }
     }
     static const dkv_err outcomes[] = {DKV_OK, DKV_NOT_FOUND, DKV_CONDITION, DKV_NOT_A_NUMBER};
