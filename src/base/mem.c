@@ -108,13 +108,6 @@ char *mem_text(struct slice s)
     return text;
 }
 
-void *mem_copy(void *p)
-{
-    size_t len = malloc_usable_size(p);
-    void *copy = mem_alloc(len);
-    return copy == NULL ? NULL : memcpy(copy, p, len);
-}
-
 void mem_free(void *p)
 {
     free(p);

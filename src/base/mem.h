@@ -29,9 +29,6 @@ void *mem_realloc(void *p, size_t len) MUST_CHECK;
 /* A copy of s with a NUL behind it. NULL: no memory. */
 char *mem_text(struct slice s) MUST_CHECK;
 
-/* A copy of all of the allocation p, also of what is not in use yet. NULL: no memory. */
-void *mem_copy(void *p) MUST_CHECK;
-
 void mem_free(void *p); /* NULL is fine */
 
 /* Begin to fetch len bytes into the cache, all at once, where reading them would wait for one line after the

@@ -44,14 +44,15 @@ static void defrag_look(struct defrag *d, const struct router *r, uint64_t now_m
     uint64_t worth = router_memory_part(r, DEFRAG_WORTH_PART);
     bool has_holes = sweep_holes(&d->most, load) > worth;
     bool is_peak = resident > d->peak + limit / DEFRAG_PEAK_PART + DEFRAG_PEAK_BYTES;
-    bool is_urgent = is_peak && resident > d->used + worth;
+    bool is_urgent = is_peak && resident > router_memory(r) + worth;
     d->peak = is_peak ? resident : d->peak;
     if (d->pace == DEFRAG_IDLE && (has_holes || is_urgent)) {
         d->pace = DEFRAG_CALM;
         d->most = load;
+        d->sweep.stripes = 1;
         d->began_ms = now_ms;
         d->paused_us = clock_us();
-        log_info("event=defrag_begun resident=%" PRIu64 " used=%" PRIu64, resident, d->used);
+        log_info("event=defrag_begun resident=%" PRIu64 " used=%" PRIu64, resident, router_memory(r));
     }
     d->pace = is_urgent ? DEFRAG_URGENT : d->pace;
 }
@@ -77,8 +78,8 @@ static bool defrag_step(struct defrag *d, const struct router *r, uint64_t now_m
         d->replica += state == NULL || !state_sweep(state, &d->sweep);
     } else if (reclaim_free_aside(&d->sweep.originals)) {
         d->replica = 0;
-        d->sweep.stripe = (d->sweep.stripe + 1) % SWEEP_STRIPES;
-        if (d->sweep.stripe == 0) {
+        d->sweep.stripes <<= 1;
+        if (d->sweep.stripes == 0) {
             defrag_end(d, now_ms);
         }
     }
@@ -102,9 +103,8 @@ static bool defrag_part(struct defrag *d, const struct router *r, uint64_t now_m
 
 bool defrag_turn(struct defrag *d, const struct router *r, uint64_t now_ms)
 {
-    if (now_ms - d->looked_ms >= DEFRAG_LOOK_MS && router_memory(r) != d->used) {
+    if (now_ms - d->looked_ms >= DEFRAG_LOOK_MS) {
         d->looked_ms = now_ms;
-        d->used = router_memory(r);
         defrag_look(d, r, now_ms);
     }
     return d->pace != DEFRAG_IDLE && defrag_part(d, r, now_ms);

@@ -7,12 +7,12 @@
  *   urgent   the process has reached a new peak, and counts so much less than it has: writes find no room in
  *            the holes. A part takes four times as long as the rest.
  *
- * Urgent ones alone would cost a little growth each time, for nothing goes back to the kernel: the wide holes
- * are for what comes. Either way a node that has nothing else to do sweeps with a whole processor.
+ * Urgent ones alone would cost a little growth each time, for the wide holes stay with the process. Either
+ * way a node that has nothing else to do sweeps with a whole processor.
  *
  * What can go wrong: buffers and views make a process grow, too, and no sweep helps; as each needs a new
- * peak, few are in vain. A view keeps what is moved; the sweep waits for its end when that is as much as a
- * sweep is worth. Without /proc there are none. Figures: doc/notes/store.md. */
+ * peak, few are in vain. Views keep what is moved; when those of one state keep as much as a sweep is worth,
+ * it waits for their end. Without /proc there are no sweeps. Figures: doc/notes/store.md. */
 #ifndef DKV_DKVD_DEFRAG_H
 #define DKV_DKVD_DEFRAG_H
 
@@ -24,9 +24,8 @@ enum defrag_pace { DEFRAG_IDLE, DEFRAG_CALM, DEFRAG_URGENT };
 /* All of it private; all-zero at first. */
 struct defrag {
     uint64_t looked_ms;
-    uint64_t used;          /* what the node counted then */
     uint64_t peak;          /* bytes resident, when last that had risen by a step */
-    struct sweep_load most; /* since the last sweep began */
+    struct sweep_load most; /* seen over the limit, since the last sweep began */
     enum defrag_pace pace;
 
     /* of a sweep */

@@ -76,7 +76,9 @@ bool events_sweep(struct events *e, struct sweep *sweep)
     if (e->page != NULL) {
         struct tree_cursor end;
         tree_seek_end(e->tree, &end);
-        e->page = tree_prev(&end);
+        const struct record *page = tree_prev(&end);
+        e->room = page == e->page ? e->room : 0;
+        e->page = page;
     }
     return has_more;
 }

@@ -33,6 +33,17 @@ struct record *record_new_with_room(struct slice key, struct slice value, size_t
     return r;
 }
 
+struct record *record_copy(const struct record *r)
+{
+    struct record *copy = record_new(record_key(r), record_value(r));
+    if (copy != NULL) {
+        copy->id = r->id;
+        copy->version = r->version;
+        copy->expires = r->expires;
+    }
+    return copy;
+}
+
 void record_free(struct record *r)
 {
     mem_free(r);

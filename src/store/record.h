@@ -31,7 +31,8 @@ struct record *record_new(struct slice key, struct slice value);
 /* The same, with room for that many more bytes of value: for tree_extend(). */
 struct record *record_new_with_room(struct slice key, struct slice value, size_t room);
 
-void record_free(struct record *r); /* only one that no tree has taken; NULL is fine */
+struct record *record_copy(const struct record *r); /* without room; NULL: no memory */
+void record_free(struct record *r);                 /* only one that no tree has taken; NULL is fine */
 
 /* Bytes of its allocation, without room that is left. */
 size_t record_size(const struct record *r);

@@ -69,7 +69,8 @@ struct tree *state_tree(const struct state *s, enum state_table table)
     return s->keys;
 }
 
-struct tree *state_tree_at(const struct state *s, unsigned number)
+/* By a number below STATE_TREES: the tables have their own. */
+static struct tree *state_tree_at(const struct state *s, unsigned number)
 {
     if (number < STATE_KEYS) {
         return s->due;

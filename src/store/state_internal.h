@@ -35,8 +35,7 @@ struct state {
 /* The tree of a table, one of STATE_KEYS to STATE_EVENTS. */
 struct tree *state_tree(const struct state *s, enum state_table table);
 
-/* Any tree, by a number below STATE_TREES: the tables have their own, the two derived ones the others. */
-struct tree *state_tree_at(const struct state *s, unsigned number);
+/* The tables, and the two trees that are derived from them. */
 #define STATE_TREES (STATE_TABLES_END + 1)
 
 /* Is it this shard that the ring gives key to? */

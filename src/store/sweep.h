@@ -17,16 +17,16 @@
 
 #include "store/tree.h"
 
-/* A stripe is every SWEEP_STRIPES-th piece of so many bytes. */
+/* A stripe is every SWEEP_STRIPES-th piece of so many bytes; there are as many as a uint32_t has bits. */
 #define SWEEP_STRIPES     32u
 #define SWEEP_PIECE_BYTES (8u << 20)
 
 /* A step ends with the record that takes it to so many bytes. */
 #define SWEEP_STEP_BYTES (256u << 10)
 
-/* All zero: at the beginning. */
+/* What is private is zero at the beginning. */
 struct sweep {
-    unsigned stripe;                /* in: which one */
+    uint32_t stripes;               /* in: a bit for each that is to be cleared */
     struct reclaim_item *originals; /* out: for reclaim_free_aside(), before the next stripe */
     unsigned tree;                  /* private: of the state */
     uint8_t way[TREE_DEPTH_MAX];    /* private: in that tree, by level: the child or, in a leaf, the record */
@@ -41,9 +41,15 @@ struct sweep_load {
 /* A guess at the bytes of holes that they have left since they had the most, which is brought up to date. */
 uint64_t sweep_holes(struct sweep_load *most, struct sweep_load now);
 
-static inline unsigned sweep_stripe_of(const void *p)
+/* The bit of the stripe that p lies in. */
+static inline uint32_t sweep_stripe_of(const void *p)
 {
-    return (unsigned)((uintptr_t)p / SWEEP_PIECE_BYTES % SWEEP_STRIPES);
+    return UINT32_C(1) << ((uintptr_t)p / SWEEP_PIECE_BYTES % SWEEP_STRIPES);
+}
+
+static inline bool sweep_meets(const struct sweep *sweep, const void *p)
+{
+    return (sweep->stripes & sweep_stripe_of(p)) != 0;
 }
 
 #endif

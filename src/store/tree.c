@@ -537,27 +537,27 @@ const struct record *tree_prev(struct tree_cursor *c)
     return c->node[c->depth - 1]->records[c->at[c->depth - 1]];
 }
 
-/* Returns what takes the place of item, a node or a record of so many bytes: without memory item itself. */
-static void *tree_move(struct tree *t, struct sweep *sweep, struct reclaim_item *item, size_t bytes)
-{
-    struct reclaim_item *copy = mem_copy(item);
-    if (copy == NULL) {
-        return item;
-    }
-    reclaim_born(&t->reclaim, copy, bytes);
-    reclaim_set_aside(&t->reclaim, item, &sweep->originals);
-    return copy;
-}
-
-/* *link lies in a node that no view sees. Returns the bytes that were to be moved. */
+/* *link lies in a node that no view sees, as below. Returns the bytes that were moved. */
 static size_t tree_sweep_record(struct tree *t, struct sweep *sweep, struct record **link)
 {
-    if (sweep_stripe_of(*link) != sweep->stripe) {
+    struct record *copy = sweep_meets(sweep, *link) ? record_copy(*link) : NULL;
+    if (copy == NULL) {
         return 0;
     }
-    size_t bytes = record_size(*link);
-    *link = tree_move(t, sweep, &(*link)->item, bytes);
-    return bytes;
+    reclaim_born(&t->reclaim, &copy->item, record_size(copy));
+    reclaim_set_aside(&t->reclaim, &(*link)->item, &sweep->originals);
+    *link = copy;
+    return record_size(copy);
+}
+
+static void tree_sweep_node(struct tree *t, struct sweep *sweep, struct node **link)
+{
+    struct node *copy = sweep_meets(sweep, *link) ? node_copy(*link) : NULL;
+    if (copy != NULL) {
+        reclaim_born(&t->reclaim, &copy->item, node_size(copy));
+        reclaim_set_aside(&t->reclaim, &(*link)->item, &sweep->originals);
+        *link = copy;
+    }
 }
 
 /* Some records of a leaf that no view sees. True: there are more. */
@@ -573,9 +573,7 @@ bool tree_sweep(struct tree *t, struct sweep *sweep)
 {
     struct node *fork = NULL; /* the lowest on the way that has a child behind the one taken */
     for (struct node **link = &t->root; *link != NULL && tree_own(t, link) == DKV_OK;) {
-        if (sweep_stripe_of(*link) == sweep->stripe) {
-            *link = tree_move(t, sweep, &(*link)->item, node_size(*link));
-        }
+        tree_sweep_node(t, sweep, link);
         struct node *n = *link;
         if (n->level == 0) {
             if (tree_sweep_leaf(t, sweep, n)) {

@@ -95,9 +95,9 @@ void tree_seek_end(const struct tree *t, struct tree_cursor *c);
 const struct record *tree_prev(struct tree_cursor *c);
 
 /* The next step of a sweep: of one leaf and the way to it, move what lies in the stripe; where an allocation
- * fails, it stays. To cursors and to pointers at records that is a change of every key. False: it was the
- * last leaf, and the sweep stands at the first again. If the tree changes between steps, or another takes
- * its place, some leaves may be passed over or come twice. */
+ * fails, it stays. To cursors and to pointers at records that is a change of every key, and a record that
+ * moves loses its room. False: it was the last leaf, and the sweep stands at the first again. If the tree
+ * changes between steps, or another takes its place, some leaves may be passed over or come twice. */
 bool tree_sweep(struct tree *t, struct sweep *sweep);
 
 /* Freeze the content of this moment. NULL: no memory. */

@@ -1,4 +1,4 @@
-/* sweep_all.h - a whole sweep of one state at once. */
+/* sweep_all.h - move all of one state at once, in an order that does not depend on addresses. */
 #ifndef DKV_TEST_SWEEP_ALL_H
 #define DKV_TEST_SWEEP_ALL_H
 
@@ -8,9 +8,8 @@
 /* Returns the originals, for reclaim_free_all(). */
 static inline struct reclaim_item *sweep_all(struct state *s)
 {
-    struct sweep sweep = {0};
-    while (sweep.stripe < SWEEP_STRIPES) {
-        sweep.stripe += !state_sweep(s, &sweep);
+    struct sweep sweep = {.stripes = UINT32_MAX};
+    while (state_sweep(s, &sweep)) {
     }
     return sweep.originals;
 }

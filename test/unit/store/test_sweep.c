@@ -86,7 +86,7 @@ START_TEST(what_lies_in_other_stripes_stays)
 {
     fill(state->keys, 1, 10);
     const struct record *r = tree_find(state->keys, slice_str("00000000"));
-    struct sweep sweep = {.stripe = (sweep_stripe_of(r) + 1) % SWEEP_STRIPES};
+    struct sweep sweep = {.stripes = ~sweep_stripe_of(r)};
     ck_assert(!tree_sweep(state->keys, &sweep));
     ck_assert_ptr_eq(tree_find(state->keys, record_key(r)), r);
     reclaim_free_all(sweep.originals);
@@ -97,21 +97,18 @@ START_TEST(a_step_moves_one_long_value)
 {
     enum { RECORDS = 8 };
     static struct places before, after;
-    struct sweep sweep = {0};
-    unsigned all = 0;
+    struct sweep sweep = {.stripes = UINT32_MAX};
     fill(state->keys, RECORDS, SWEEP_STEP_BYTES);
-    while (sweep.stripe < SWEEP_STRIPES) {
+    for (unsigned step = 1; step <= RECORDS; step++) {
         unsigned moved = 0;
         places_note(&before, state->keys);
-        sweep.stripe += !tree_sweep(state->keys, &sweep);
+        ck_assert(tree_sweep(state->keys, &sweep) == (step < RECORDS));
         places_note(&after, state->keys);
         for (unsigned i = 0; i < RECORDS; i++) {
             moved += after.of[i][1] != before.of[i][1];
         }
-        ck_assert_uint_le(moved, 1);
-        all += moved;
+        ck_assert_uint_eq(moved, 1);
     }
-    ck_assert_uint_ge(all, RECORDS);
     ck_assert(!reclaim_free_aside(&sweep.originals)); /* nor are they freed at once */
     reclaim_free_all(sweep.originals);
 }
@@ -125,11 +122,12 @@ START_TEST(a_node_that_stays_is_not_changed_under_a_view)
     fill(state->keys, 2 * SWEEP_PIECE_BYTES / SWEEP_STEP_BYTES, SWEEP_STEP_BYTES); /* in several stripes */
     places_note(&before, state->keys);
     while (sweep_stripe_of(before.of[i][1]) == sweep_stripe_of(before.of[i][0])) {
-        ensure(++i < tree_keys(state->keys));
+        i++;
+        ensure(i < tree_keys(state->keys));
     }
     const struct record *r = before.of[i][1];
     struct tree_view *view = tree_view_open(state->keys);
-    struct sweep sweep = {.stripe = sweep_stripe_of(r)};
+    struct sweep sweep = {.stripes = sweep_stripe_of(r)};
     while (tree_sweep(state->keys, &sweep)) {
     }
     ck_assert_ptr_ne(tree_find(state->keys, record_key(r)), r);

@@ -256,7 +256,7 @@ static void duel_sweep(struct duel *d)
     if (!tree_sweep(d->tree, &d->sweep) && d->twin->n > 0) {
         const struct entry *e = &d->twin->entries[rng_below(&d->rng, d->twin->n)];
         reclaim_free_all(d->sweep.originals);
-        d->sweep = (struct sweep){.stripe = sweep_stripe_of(tree_find(d->tree, entry_key(e)))};
+        d->sweep = (struct sweep){.stripes = sweep_stripe_of(tree_find(d->tree, entry_key(e)))};
     }
 }
 
