@@ -36,9 +36,9 @@ for name in n1 n2; do
 done
 kill -CONT "$gone"
 
-# This seed cuts off every node for longer than an election takes, twice as long at least: in a shorter time nobody writes
-# anything that a leader left alone could miss.
-without reads 9 'violation: ' "$BIN/dkvctl" chaos run --seconds 20 --seed 943 --faults partition --out "$DIR/reads"
+# Clients of a node that is cut off soon wait for a write, so they read from it only as the cut begins and ends. Those of
+# one behind a slow link read all the time: this seed has 7 s of that.
+without reads 9 'violation: ' "$BIN/dkvctl" chaos run --seconds 20 --seed 943 --faults partition,slow-link --out "$DIR/reads"
 [[ $ERR == *"once more: dkvctl chaos replay --out $DIR/reads 943"* ]] || fail "it does not say how to repeat it: $ERR"
 without acks 9 'violation: ' "$chaos/kill-leader" 2
 without journal 1 'has flipped' "$chaos/bit-flip" 100
