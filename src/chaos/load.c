@@ -13,6 +13,7 @@
 #define LOAD_OPEN_MS     10000u
 #define LOAD_THINK_MS    4u     /* at most, between two operations of a client: histories stay readable */
 #define LOAD_PULSE_MS    4u     /* between two writes to a shard; gaps are told no finer */
+#define LOAD_PROBE_MS    10u    /* between two reads of a probe */
 #define LOAD_LINGER_MS   1500u  /* watchers, behind the last write */
 #define LOAD_HEAR_MS     30000u /* and at most, until they have heard it */
 #define LOAD_BACK_MS     30000u /* for each key that is read back */
@@ -22,7 +23,8 @@
 #define LOAD_TTL_MS      3200u /* at most: longer than most faults last */
 #define LOAD_AGAIN_MS    50u   /* from one look at a key that is to expire to the next */
 
-_Static_assert(LOAD_CLIENTS_MAX + LOAD_PULSES_MAX <= TRACE_CLIENTS_MAX, "each has a name of its own");
+_Static_assert(LOAD_CLIENTS_MAX + NODES_MAX + LOAD_PULSES_MAX <= TRACE_CLIENTS_MAX,
+               "each has a name of its own");
 
 enum load_state {
     LOAD_OPENED,
@@ -52,8 +54,8 @@ struct load {
     struct map *map;
     struct ring *ring;
     enum load_state state;
-    struct load_client *all; /* the clients, then the pulses */
-    uint64_t count;          /* of both */
+    struct load_client *all; /* the clients, the probes, then the pulses */
+    uint64_t count;          /* of all */
     uint64_t busy;           /* have something in flight, or to come */
     uint64_t *indexes;       /* by shard */
     bool unread;
@@ -72,12 +74,17 @@ static uint64_t load_now(void)
     return uv_hrtime() / 1000;
 }
 
+static uint64_t load_first_pulse(const struct load *l)
+{
+    return l->config.clients + l->config.endpoint_count;
+}
+
 /* ---- what became of them ------------------------------------------------------------------------------ */
 
 /* Which row an operation counts in. */
 static const char *const load_names[] = {
-    "put", "get",  "get session", "get stale", "delete", "cas",     "incr",    "scan",  "mget",
-    "txn", "lock", "put fenced",  "unlock",    "watch",  "put ttl", "get ttl", "touch", "pulse"};
+    "put",  "get",        "get session", "get stale", "delete",  "cas",     "incr",  "scan",  "mget", "txn",
+    "lock", "put fenced", "unlock",      "watch",     "put ttl", "get ttl", "touch", "pulse", "probe"};
 #define LOAD_ROWS (sizeof load_names / sizeof load_names[0])
 
 static const uint8_t load_row_of[] = {
@@ -86,7 +93,7 @@ static const uint8_t load_row_of[] = {
     [TRACE_BANK] = 7,       [TRACE_MGET] = 8,     [TRACE_TRANSFER_READ] = 8, [TRACE_TRANSFER] = 9,
     [TRACE_LOCK] = 10,      [TRACE_FENCED] = 11,  [TRACE_UNLOCK] = 12,       [TRACE_WATCH] = 13,
     [TRACE_WATCH_END] = 13, [TRACE_TTL_PUT] = 14, [TRACE_TTL_GET] = 15,      [TRACE_TOUCH] = 16,
-    [TRACE_PULSE] = 17,     [TRACE_BACK] = 1,
+    [TRACE_PULSE] = 17,     [TRACE_PROBE] = 18,   [TRACE_BACK] = 1,
 };
 
 static void load_count(struct load *l, const struct tracer *t, uint64_t now)
@@ -184,6 +191,14 @@ static void load_read_on(struct load_client *c, uint64_t now)
     }
 }
 
+static uint64_t load_pause_ms(struct load *l, enum trace_part part)
+{
+    if (part == PART_PULSE) {
+        return LOAD_PULSE_MS;
+    }
+    return part == PART_PROBE ? LOAD_PROBE_MS : rng_below(&l->trace.rng, LOAD_THINK_MS + 1);
+}
+
 static void load_on_answer(struct client_call *call)
 {
     struct tracer *t = CONTAINER(call, struct tracer, call);
@@ -197,8 +212,7 @@ static void load_on_answer(struct client_call *call)
     if (l->state == LOAD_READING) {
         load_read_on(c, now);
     } else if (load_goes_on(c)) {
-        uint64_t ms = t->part == PART_PULSE ? LOAD_PULSE_MS : rng_below(&l->trace.rng, LOAD_THINK_MS + 1);
-        uv_timer_start(&c->pause, load_on_pause, ms, 0);
+        uv_timer_start(&c->pause, load_on_pause, load_pause_ms(l, t->part), 0);
     } else {
         load_client_rest(c);
     }
@@ -328,14 +342,26 @@ static dkv_err load_open_bank(struct load *l)
     return err;
 }
 
+/* A probe knows one node, so it stays there when others go where they are served. */
+static struct client_config load_client_config(const struct load *l, enum trace_part part)
+{
+    struct client_config config = {.endpoints = l->config.endpoints,
+                                   .endpoint_count = l->config.endpoint_count,
+                                   .timeout_ms = LOAD_TIMEOUT_MS};
+    if (part == PART_PROBE) {
+        config.endpoints += l->count - l->config.clients;
+        config.endpoint_count = 1;
+    } else {
+        config.first = l->count;
+        config.direct = l->count % 2 == 1 || part == PART_PULSE;
+    }
+    return config;
+}
+
 static dkv_err load_add_client(struct load *l, enum trace_part part)
 {
     struct load_client *c = &l->all[l->count];
-    struct client_config config = {.endpoints = l->config.endpoints,
-                                   .endpoint_count = l->config.endpoint_count,
-                                   .timeout_ms = LOAD_TIMEOUT_MS,
-                                   .first = l->count,
-                                   .direct = l->count % 2 == 1 || part == PART_PULSE};
+    struct client_config config = load_client_config(l, part);
     *c = (struct load_client){.load = l,
                               .tracer = {.trace = &l->trace, .number = (uint32_t)l->count, .part = part}};
     c->client = client_uv_new(l->config.loop, &config);
@@ -349,13 +375,16 @@ static dkv_err load_add_client(struct load *l, enum trace_part part)
 
 static dkv_err load_add_clients(struct load *l)
 {
-    uint32_t pulses = l->map->shard_count - 1 < LOAD_PULSES_MAX ? l->map->shard_count - 1 : LOAD_PULSES_MAX;
-    l->all = mem_zalloc(l->config.clients + pulses, sizeof l->all[0]);
+    l->trace.pulses = load_shards(l) < LOAD_PULSES_MAX ? load_shards(l) : LOAD_PULSES_MAX;
+    l->all = mem_zalloc(load_first_pulse(l) + l->trace.pulses, sizeof l->all[0]);
     dkv_err err = l->all == NULL ? DKV_NO_MEMORY : DKV_OK;
     for (uint64_t i = 0; i < l->config.clients && err == DKV_OK; i++) {
         err = load_add_client(l, trace_part(i));
     }
-    for (uint32_t shard = 1; shard <= pulses && err == DKV_OK; shard++) {
+    for (size_t i = 0; i < l->config.endpoint_count && err == DKV_OK; i++) {
+        err = load_add_client(l, PART_PROBE);
+    }
+    for (uint32_t shard = 1; shard <= l->trace.pulses && err == DKV_OK; shard++) {
         err = load_add_client(l, PART_PULSE);
         if (err == DKV_OK) {
             trace_pulse_key(&l->all[l->count - 1].tracer, shard);
@@ -449,7 +478,7 @@ uint64_t load_gap_us(const struct load *l)
 {
     uint64_t now = load_now();
     uint64_t longest = 0;
-    for (uint64_t i = l->config.clients; i < l->count; i++) {
+    for (uint64_t i = load_first_pulse(l); i < l->count; i++) {
         const struct load_client *c = &l->all[i];
         uint64_t gap =
             l->state == LOAD_RUNNING && now - c->acked_us > c->gap_us ? now - c->acked_us : c->gap_us;
@@ -460,14 +489,14 @@ uint64_t load_gap_us(const struct load *l)
 
 void load_mark(struct load *l)
 {
-    for (uint64_t i = l->config.clients; i < l->count; i++) {
+    for (uint64_t i = load_first_pulse(l); i < l->count; i++) {
         l->all[i].gap_us = 0;
     }
 }
 
 void load_doubt(struct load *l)
 {
-    for (uint64_t i = l->config.clients; i < l->count; i++) {
+    for (uint64_t i = load_first_pulse(l); i < l->count; i++) {
         l->all[i].alive = false;
     }
 }
@@ -475,7 +504,7 @@ void load_doubt(struct load *l)
 bool load_is_alive(const struct load *l)
 {
     bool alive = true;
-    for (uint64_t i = l->config.clients; i < l->count; i++) {
+    for (uint64_t i = load_first_pulse(l); i < l->count; i++) {
         alive = alive && l->all[i].alive;
     }
     return alive;

@@ -1,7 +1,8 @@
 /* load.h - clients that do a little of everything to a cluster and write down what they saw.
  *
  * Beside them a client for each shard writes a key there again and again: the *pulse*, which tells for how
- * long a shard took no writes.
+ * long a shard took no writes. And a client for each endpoint stays with that node and reads those keys: the
+ * *probe*, which sees what a node answers while it is cut off, and its other clients wait for a write.
  *
  * Course:
  *   1. load_open() learns the ring and puts the bank's accounts, all at once;
@@ -29,13 +30,13 @@ struct load; /* opaque */
 struct load_config {
     void *loop;                      /* a uv_loop_t, borrowed */
     const struct address *endpoints; /* borrowed */
-    size_t endpoint_count;
-    uint64_t clients;     /* 1 to LOAD_CLIENTS_MAX; of eight each thing is done by one at least */
-    uint64_t keys;        /* from 1; that operations on single keys choose from */
-    uint64_t value_bytes; /* as in struct trace */
-    uint64_t seed;        /* of what is chosen */
-    const char *prefix;   /* of all keys, borrowed; none of them may exist */
-    FILE *out;            /* the history, borrowed */
+    size_t endpoint_count;           /* NODES_MAX at most */
+    uint64_t clients;                /* 1 to LOAD_CLIENTS_MAX; of eight each thing is done by one at least */
+    uint64_t keys;                   /* from 1; that operations on single keys choose from */
+    uint64_t value_bytes;            /* as in struct trace */
+    uint64_t seed;                   /* of what is chosen */
+    const char *prefix;              /* of all keys, borrowed; none of them may exist */
+    FILE *out;                       /* the history, borrowed */
 };
 
 /* What became of the operations of one name. */

@@ -155,6 +155,15 @@ static void trace_make_scan(struct tracer *t)
     q->limit = (uint32_t)rng_below(&tr->rng, tr->keys < SCAN_KEYS_MAX ? tr->keys : SCAN_KEYS_MAX);
 }
 
+/* It gives up soon, so that a node which cannot answer is asked many things before that is over. */
+static void trace_make_probe(struct tracer *t)
+{
+    struct trace *tr = t->trace;
+    trace_pulse_key(t, 1 + (uint32_t)rng_below(&tr->rng, tr->pulses));
+    trace_weaken(t);
+    t->call.request.timeout_ms = (uint32_t)tr->timeout_ms / 20;
+}
+
 /* Only keys with an odd number are ever relieved of their time to live: any other that stays has lost it. */
 static bool trace_may_stay(const struct tracer *t)
 {
@@ -213,6 +222,7 @@ static const struct trace_shape {
     [TRACE_UNLOCK] = {OP_UNLOCK, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_WATCH] = {OP_WATCH, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_PULSE] = {OP_PUT, READ_LINEARIZABLE, true, true, false, false},
+    [TRACE_PROBE] = {OP_GET, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_BACK] = {OP_GET, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_WATCH_END] = {OP_HELLO, READ_LINEARIZABLE, false, false, false, false},
 };
@@ -281,6 +291,9 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
         q->by_prefix = true;
         q->token = buf_slice(&t->cursor);
         q->timeout_ms = (uint32_t)tr->timeout_ms / 5; /* less than any client's patience */
+        break;
+    case TRACE_PROBE:
+        trace_make_probe(t);
         break;
     case TRACE_PULSE: /* its key is as it was made */
     case TRACE_BACK:

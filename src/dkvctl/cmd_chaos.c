@@ -145,6 +145,7 @@ static int chaos_begin(struct chaos *c, uint32_t kinds)
     } else if (code == CTL_EXIT_CHECK) {
         struct buf out_dir = {0};
         words_quote(c->out_dir, &out_dir);
+        (void)out_flush(); /* both may go into one log; out_finish() learns of a failure again */
         out_note(c->ctl, "all that is left of it is in %s; once more: dkvctl chaos replay --out %s %s",
                  c->dir, buf_text(&out_dir), strrchr(c->dir, '/') + 1);
         buf_fini(&out_dir);

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one that acknowledges
-# writes too early, one whose replica stays behind, one that does not sync, one that starts with a damaged journal and
-# one that keeps keys for ever and tells watchers nothing are each found out. So is a cluster that is gone, and soon.
+# Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one that calls old
+# answers fresh, one that acknowledges writes too early, one whose replica stays behind, one that does not sync, one that
+# starts with a damaged journal and one that keeps keys for ever and tells watchers nothing are each found out. So is a
+# cluster that is gone, and soon.
 # Long: it takes two minutes.
 source "$(dirname "$0")/../lib/cluster.sh"
 chaos=$(cd "$(dirname "$0")/../../scripts/chaos" && pwd)
@@ -36,9 +37,10 @@ for name in n1 n2; do
 done
 kill -CONT "$gone"
 
-# Clients of a node that is cut off soon wait for a write, so they read from it only as the cut begins and ends. Those of
-# one behind a slow link read all the time: this seed has 7 s of that.
-without reads 9 'violation: ' "$BIN/dkvctl" chaos run --seconds 20 --seed 943 --faults partition,slow-link --out "$DIR/reads"
+# This seed cuts off two nodes in turn, each for over three seconds.
+cuts=("$BIN/dkvctl" chaos run --seconds 10 --seed 943 --faults partition)
+without bounds 9 'the read of "pulse/' "${cuts[@]}" --clients 1 --out "$DIR/bounds" # only probes can see it
+without reads 9 'violation: ' "${cuts[@]}" --out "$DIR/reads"
 [[ $ERR == *"once more: dkvctl chaos replay --out $DIR/reads 943"* ]] || fail "it does not say how to repeat it: $ERR"
 without acks 9 'violation: ' "$chaos/kill-leader" 2
 without journal 1 'has flipped' "$chaos/bit-flip" 100

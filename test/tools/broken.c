@@ -3,6 +3,7 @@
  *
  *   reads    every replica answers every read from what it has, and asks nobody; it says that they are stale,
  *            which is no excuse
+ *   bounds   no replica admits that its state may be older than half a second
  *   acks     a leader acknowledges puts when it has proposed them, not when they are committed
  *   backlog  a node that was started again takes no entries of its shards
  *   syncs    nothing is synced to the disk
@@ -33,6 +34,8 @@ bool __real_replica_wants_round(const struct replica *r, bool rested);
 bool __wrap_replica_wants_round(const struct replica *r, bool rested);
 void __real_promise_make(struct router_call *call, struct replica *replica, enum consistency given);
 void __wrap_promise_make(struct router_call *call, struct replica *replica, enum consistency given);
+bool __real_age_tell(const struct age *a, uint64_t applied, uint64_t now_ms, uint64_t *stale_ms);
+bool __wrap_age_tell(const struct age *a, uint64_t applied, uint64_t now_ms, uint64_t *stale_ms);
 void __real_replica_drain(struct replica *r, uint64_t now_ms);
 void __wrap_replica_drain(struct replica *r, uint64_t now_ms);
 void __real_node_disk_admit(const struct node *n, const struct replica *r, struct message *m);
@@ -71,6 +74,15 @@ bool __wrap_replica_wants_round(const struct replica *r, bool rested)
 void __wrap_promise_make(struct router_call *call, struct replica *replica, enum consistency given)
 {
     __real_promise_make(call, replica, broken("reads") ? READ_STALE : given);
+}
+
+bool __wrap_age_tell(const struct age *a, uint64_t applied, uint64_t now_ms, uint64_t *stale_ms)
+{
+    bool is_known = __real_age_tell(a, applied, now_ms, stale_ms);
+    if (broken("bounds") && is_known && *stale_ms > 500) {
+        *stale_ms = 500;
+    }
+    return is_known;
 }
 
 /* It is called behind every proposal. */
