@@ -1,9 +1,7 @@
 /* defrag.c - see defrag.h. */
 #include "dkvd/defrag.h"
 
-#include "base/clock.h"
 #include "base/log.h"
-#include "net/process.h"
 #include "shard/node_stats.h"
 
 #include <inttypes.h>
@@ -20,27 +18,15 @@
 #define DEFRAG_PART_US_MIN 200u
 #define DEFRAG_PART_US_MAX 10000u
 
-static struct sweep_load defrag_load(const struct node *n)
-{
-    struct sweep_load load = {0};
-    for (uint32_t i = 0; i < node_replica_count(n); i++) {
-        const struct state *state = node_state_at(n, i);
-        if (state != NULL) {
-            load.bytes += state_memory(state);
-            load.keys += state_keys(state);
-        }
-    }
-    return load;
-}
-
 static void defrag_look(struct defrag *d, const struct router *r, uint64_t now_ms)
 {
-    uint64_t resident = process_resident();
+    const struct node *n = router_node(r);
+    uint64_t resident = router_resident(r);
     uint64_t limit = router_memory_limit(r);
     if (resident <= limit) {
         return;
     }
-    struct sweep_load load = defrag_load(router_node(r));
+    struct sweep_load load = {.bytes = node_sum(n, state_memory), .keys = node_sum(n, state_keys)};
     uint64_t worth = router_memory_part(r, DEFRAG_WORTH_PART);
     bool has_holes = sweep_holes(&d->most, load) > worth;
     bool is_peak = resident > d->peak + limit / DEFRAG_PEAK_PART + DEFRAG_PEAK_BYTES;
@@ -51,16 +37,15 @@ static void defrag_look(struct defrag *d, const struct router *r, uint64_t now_m
         d->most = load;
         d->sweep.stripes = 1;
         d->began_ms = now_ms;
-        d->paused_us = clock_us();
+        d->paused_us = node_clock_us(n);
         log_info("event=defrag_begun resident=%" PRIu64 " used=%" PRIu64, resident, router_memory(r));
     }
     d->pace = is_urgent ? DEFRAG_URGENT : d->pace;
 }
 
 /* What the sweep itself has taken is no reason for another. */
-static void defrag_end(struct defrag *d, uint64_t now_ms)
+static void defrag_end(struct defrag *d, uint64_t resident, uint64_t now_ms)
 {
-    uint64_t resident = process_resident();
     d->pace = DEFRAG_IDLE;
     d->peak = resident > d->peak ? resident : d->peak;
     log_info("event=defrag_done resident=%" PRIu64 " ms=%" PRIu64, resident, now_ms - d->began_ms);
@@ -80,7 +65,7 @@ static bool defrag_step(struct defrag *d, const struct router *r, uint64_t now_m
         d->replica = 0;
         d->sweep.stripes <<= 1;
         if (d->sweep.stripes == 0) {
-            defrag_end(d, now_ms);
+            defrag_end(d, router_resident(r), now_ms);
         }
     }
     return d->pace != DEFRAG_IDLE;
@@ -89,14 +74,14 @@ static bool defrag_step(struct defrag *d, const struct router *r, uint64_t now_m
 /* Unless it waited for a view, the loop has not slept since the last part: all that time was work. */
 static bool defrag_part(struct defrag *d, const struct router *r, uint64_t now_ms)
 {
-    uint64_t began_us = clock_us();
+    uint64_t began_us = node_clock_us(router_node(r));
     uint64_t work_us = began_us - d->paused_us;
     uint64_t us = d->pace == DEFRAG_URGENT ? work_us * DEFRAG_PACE_RATIO : work_us / DEFRAG_PACE_RATIO;
     us = us < DEFRAG_PART_US_MIN ? DEFRAG_PART_US_MIN : us > DEFRAG_PART_US_MAX ? DEFRAG_PART_US_MAX : us;
     bool goes_on;
     do {
         goes_on = defrag_step(d, r, now_ms);
-        d->paused_us = clock_us();
+        d->paused_us = node_clock_us(router_node(r));
     } while (goes_on && d->paused_us - began_us < us);
     return goes_on;
 }

@@ -132,9 +132,9 @@ static void metrics_door(struct page *p, const struct router *r)
                 r->tally.repeated);
     page_single(p, "dkv_memory_bytes", "gauge", "What counts against --max-memory.", router_memory(r));
     page_single(p, "dkv_memory_limit_bytes", "gauge", "Over so many puts are refused.",
-                r->config.limits.memory);
+                router_memory_limit(r));
     page_single(p, "dkv_memory_resident_bytes", "gauge", "What the process has of the machine; 0: not known.",
-                r->config.resident());
+                router_resident(r));
     page_single(p, "dkv_forwarded_total", "counter", "Requests, or parts of them, sent on to other nodes.",
                 r->forwarded);
 }

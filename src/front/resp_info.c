@@ -10,17 +10,6 @@
 
 /* ---- INFO --------------------------------------------------------------------------------------------- */
 
-/* Of this node's replicas. */
-static uint64_t info_keys(const struct node *n)
-{
-    uint64_t keys = 0;
-    for (uint32_t i = 0; i < node_replica_count(n); i++) {
-        const struct state *state = node_state_at(n, i);
-        keys += state == NULL ? 0 : state_keys(state);
-    }
-    return keys;
-}
-
 static void info_server(const struct door *d, struct buf *out)
 {
     buf_printf(out, "redis_version:" RESP_LIKE "\r\nredis_mode:cluster\r\ndkv_version:%s\r\ndkv_node:%s\r\n",
@@ -36,10 +25,10 @@ static void info_clients(const struct door *d, struct buf *out)
 static void info_memory(const struct door *d, struct buf *out)
 {
     uint64_t used = router_memory(d->router);
-    uint64_t limit = d->router->config.limits.memory;
+    uint64_t limit = router_memory_limit(d->router);
     buf_printf(out, "used_memory:%" PRIu64 "\r\nused_memory_human:%.2fM\r\nmaxmemory:%" PRIu64 "\r\n", used,
                (double)used / (1 << 20), limit == UINT64_MAX ? 0 : limit);
-    buf_printf(out, "used_memory_rss:%" PRIu64 "\r\n", d->router->config.resident());
+    buf_printf(out, "used_memory_rss:%" PRIu64 "\r\n", router_resident(d->router));
 }
 
 static void info_persistence(const struct door *d, struct buf *out)
@@ -69,7 +58,7 @@ static void info_cluster(const struct door *d, struct buf *out)
 
 static void info_keyspace(const struct door *d, struct buf *out)
 {
-    uint64_t keys = info_keys(d->router->config.node);
+    uint64_t keys = node_sum(d->router->config.node, state_keys);
     if (keys > 0) {
         buf_printf(out, "db0:keys=%" PRIu64 ",expires=0,avg_ttl=0\r\n", keys);
     }

@@ -103,6 +103,11 @@ uint64_t router_memory_part(const struct router *r, uint32_t part)
     return bytes > NODE_PART_BYTES_MIN ? bytes : NODE_PART_BYTES_MIN;
 }
 
+uint64_t router_resident(const struct router *r)
+{
+    return r->config.resident();
+}
+
 struct node *router_node(const struct router *r)
 {
     return r->config.node;

@@ -39,6 +39,12 @@ struct seat {
     struct claim claim;
 };
 
+/* NULL: not started, or the meta group. */
+static inline struct state *seat_state(const struct seat *seat)
+{
+    return seat->replica == NULL ? NULL : replica_state(seat->replica);
+}
+
 /* A caller whose incarnation is on its way to the disk. */
 struct recording {
     uint64_t batch; /* 0: free */

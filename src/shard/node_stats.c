@@ -28,8 +28,18 @@ struct replica *node_replica_at(const struct node *n, uint32_t i)
 
 struct state *node_state_at(const struct node *n, uint32_t i)
 {
-    struct replica *r = node_replica_at(n, i);
-    return r == NULL ? NULL : replica_state(r);
+    ensure(i < n->seat_count);
+    return seat_state(&n->seats[i]);
+}
+
+uint64_t node_sum(const struct node *n, uint64_t (*of)(const struct state *s))
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < n->seat_count; i++) {
+        const struct state *state = seat_state(&n->seats[i]);
+        sum += state == NULL ? 0 : of(state);
+    }
+    return sum;
 }
 
 uint64_t node_leader_changes(const struct node *n, uint32_t i)

@@ -24,6 +24,9 @@ struct replica *node_replica_at(const struct node *n, uint32_t i); /* NULL: not 
 /* The state of that one. NULL: not started yet, or the meta group. */
 struct state *node_state_at(const struct node *n, uint32_t i);
 
+/* A figure of a state, such as state_keys(), added up over all of them. */
+uint64_t node_sum(const struct node *n, uint64_t (*of)(const struct state *s));
+
 /* How often the replica there has come to know another leader than before. */
 uint64_t node_leader_changes(const struct node *n, uint32_t i);
 

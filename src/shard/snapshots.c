@@ -122,7 +122,7 @@ static uint64_t snapshots_hold(const struct snapshots *s)
     uint64_t states = 0;
     uint64_t largest = 0;
     for (uint32_t i = 0; i < n->seat_count; i++) {
-        struct state *state = n->seats[i].replica == NULL ? NULL : replica_state(n->seats[i].replica);
+        struct state *state = seat_state(&n->seats[i]);
         uint64_t file = s->marked[n->seats[i].shard].words.bytes;
         uint64_t bytes = state == NULL ? 0 : state_bytes(state);
         bytes = bytes > file ? bytes : file;
@@ -644,7 +644,7 @@ static void snapshots_take_longest(struct snapshots *s, uint64_t now_ms)
 /* Of that seat: can there be a snapshot, and would it free much for what it costs? */
 static bool snapshots_frees_much(const struct snapshots *s, const struct seat *seat, uint64_t now_ms)
 {
-    struct state *state = seat->replica == NULL ? NULL : replica_state(seat->replica);
+    struct state *state = seat_state(seat);
     return state != NULL && snapshots_log_bytes(s, seat) > state_bytes(state) / SNAPSHOT_LOG_SHARE &&
            snapshots_frees_some(s, seat, now_ms);
 }

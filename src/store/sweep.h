@@ -10,8 +10,8 @@
  *
  * For each stripe all trees are gone through, and what lies in it is copied; the allocator puts a copy into
  * the narrowest hole that it fits. The originals are freed when all trees are through, or copies would settle
- * in their places. So a sweep needs the memory of one stripe at most, and what it moves while a view sees it
- * is there twice until that closes. */
+ * in their places. So what lay in one stripe is there twice for a while, and what is moved while a view sees
+ * it until that closes. */
 #ifndef DKV_STORE_SWEEP_H
 #define DKV_STORE_SWEEP_H
 
