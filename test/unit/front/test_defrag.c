@@ -8,11 +8,12 @@
 
 #include <stdio.h>
 
-#define MIB     (UINT64_C(1) << 20)
-#define LIMIT   (256 * MIB)
-#define WORTH   ((uint64_t)NODE_PART_BYTES_MIN) /* with so small a limit */
-#define STEP_US UINT64_C(200)
-#define VALUES  80u /* of 1 MiB: more than WORTH */
+#define MIB       (UINT64_C(1) << 20)
+#define LIMIT     (256 * MIB)
+#define WORTH     ((uint64_t)NODE_PART_BYTES_MIN) /* with so small a limit */
+#define STEP_US   UINT64_C(100)
+#define SETTLE_MS 10000u
+#define VALUES    80u /* of 1 MiB: more than WORTH */
 
 static struct world *world;
 static struct defrag defrag;
@@ -34,7 +35,6 @@ static uint64_t tell_time(void *ctx)
 static void setup(void)
 {
     world = running_large(1, 1);
-    world->measured = true; /* its own sweeps would move what a view sees */
     world->hosts[1].router->config.resident = tell_resident;
     router_set_limits(world->hosts[1].router, &(struct router_limits){.memory = LIMIT});
     defrag = (struct defrag){0};
@@ -79,6 +79,13 @@ static enum defrag_pace sweep_at(uint64_t bytes)
     return pace;
 }
 
+/* Behind these two, snapshots get the time to end: a sweep would wait for their views. */
+static void put_values(void)
+{
+    put_noise(world, 1, VALUES, MIB);
+    pass_ms(world, SETTLE_MS);
+}
+
 static void delete_values(unsigned from, unsigned to)
 {
     for (unsigned i = from; i < to; i++) {
@@ -88,6 +95,7 @@ static void delete_values(unsigned from, unsigned to)
         ask(world, 1, &(struct request){.op = OP_DELETE, .key = slice_str(key)}, &a);
         ck_assert_int_eq(a.reply.err, DKV_OK);
     }
+    pass_ms(world, SETTLE_MS);
 }
 
 START_TEST(a_process_that_has_much_more_than_it_counts_is_swept_at_each_new_peak_over_the_limit)
@@ -114,18 +122,18 @@ START_TEST(what_a_sweep_takes_itself_is_no_reason_for_another)
 {
     resident = 2 * LIMIT;
     ck_assert(turn(1000000));
-    while (defrag.pace != DEFRAG_IDLE) {
+    do {
         resident += MIB;
+        ck_assert_uint_lt(resident, 100 * LIMIT);
         defrag.looked_ms = now_us / 1000; /* it does not look meanwhile */
-        turn(0);
-    }
+    } while (turn(0));
     ck_assert_int_eq(sweep_at(resident), DEFRAG_IDLE);
 }
 END_TEST
 
 START_TEST(enough_deletes_bring_one_calm_sweep)
 {
-    put_noise(world, 1, VALUES, MIB);
+    put_values();
     ck_assert_int_eq(sweep_at(2 * LIMIT), DEFRAG_URGENT);
     delete_values(0, VALUES / 2);
     ck_assert_int_eq(sweep_at(2 * LIMIT), DEFRAG_IDLE);
@@ -135,14 +143,27 @@ START_TEST(enough_deletes_bring_one_calm_sweep)
 }
 END_TEST
 
+START_TEST(a_calm_sweep_becomes_urgent_at_the_next_look)
+{
+    resident = 2 * LIMIT;
+    ck_assert(turn(1000000));
+    defrag.pace = DEFRAG_CALM;
+    resident = 3 * LIMIT;
+    ck_assert(turn(0));
+    ck_assert_int_eq(defrag.pace, DEFRAG_CALM);
+    ck_assert(turn(20000));
+    ck_assert_int_eq(defrag.pace, DEFRAG_URGENT);
+}
+END_TEST
+
 START_TEST(a_part_takes_its_share_of_the_turn_within_bounds)
 {
     static const struct {
         enum defrag_pace pace;
         uint64_t work_us, part_us;
     } cases[] = {
-        {DEFRAG_CALM, 0, 200},       {DEFRAG_CALM, 7800, 2000},     {DEFRAG_CALM, 90000, 10000},
-        {DEFRAG_URGENT, 1800, 8000}, {DEFRAG_URGENT, 15000, 10000},
+        {DEFRAG_CALM, 0, 200},       {DEFRAG_CALM, 7900, 2000},     {DEFRAG_CALM, 90000, 10000},
+        {DEFRAG_URGENT, 1900, 8000}, {DEFRAG_URGENT, 15000, 10000},
     };
     resident = 2 * LIMIT;
     ck_assert(turn(1000000));
@@ -155,7 +176,7 @@ END_TEST
 
 START_TEST(a_sweep_waits_for_a_view_that_keeps_much_of_what_was_moved)
 {
-    put_noise(world, 1, VALUES, MIB);
+    put_values();
     struct state *state = replica_state(world_replica(world, 1, 1));
     struct state_view *view = state_view_open(state);
     ck_assert_ptr_nonnull(view);
@@ -181,6 +202,7 @@ Suite *defrag_suite(void)
     tcase_add_test(t, a_process_that_counts_nearly_all_that_it_has_is_not_swept);
     tcase_add_test(t, what_a_sweep_takes_itself_is_no_reason_for_another);
     tcase_add_test(t, enough_deletes_bring_one_calm_sweep);
+    tcase_add_test(t, a_calm_sweep_becomes_urgent_at_the_next_look);
     tcase_add_loop_test(t, a_part_takes_its_share_of_the_turn_within_bounds, 0, 5);
     tcase_add_test(t, a_sweep_waits_for_a_view_that_keeps_much_of_what_was_moved);
     suite_add_tcase(s, t);
