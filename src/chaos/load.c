@@ -13,7 +13,9 @@
 #define LOAD_OPEN_MS     10000u
 #define LOAD_THINK_MS    4u     /* at most, between two operations of a client: histories stay readable */
 #define LOAD_PULSE_MS    4u     /* between two writes to a shard; gaps are told no finer */
-#define LOAD_PROBE_MS    10u    /* between two reads of a probe */
+#define LOAD_READER_MS   10u    /* between two reads of a reader */
+#define LOAD_IDLER_MS    4000u  /* at most, between two of an idler: longer than an election */
+#define LOAD_IDLERS      8u     /* for each endpoint */
 #define LOAD_LINGER_MS   1500u  /* watchers, behind the last write */
 #define LOAD_HEAR_MS     30000u /* and at most, until they have heard it */
 #define LOAD_BACK_MS     30000u /* for each key that is read back */
@@ -23,7 +25,7 @@
 #define LOAD_TTL_MS      3200u /* at most: longer than most faults last */
 #define LOAD_AGAIN_MS    50u   /* from one look at a key that is to expire to the next */
 
-_Static_assert(LOAD_CLIENTS_MAX + NODES_MAX + LOAD_PULSES_MAX <= TRACE_CLIENTS_MAX,
+_Static_assert(LOAD_CLIENTS_MAX + NODES_MAX * (1 + LOAD_IDLERS) + LOAD_PULSES_MAX <= TRACE_CLIENTS_MAX,
                "each has a name of its own");
 
 enum load_state {
@@ -54,7 +56,7 @@ struct load {
     struct map *map;
     struct ring *ring;
     enum load_state state;
-    struct load_client *all; /* the clients, the probes, then the pulses */
+    struct load_client *all; /* the clients, the readers, the idlers, then the pulses */
     uint64_t count;          /* of all */
     uint64_t busy;           /* have something in flight, or to come */
     uint64_t *indexes;       /* by shard */
@@ -76,15 +78,20 @@ static uint64_t load_now(void)
 
 static uint64_t load_first_pulse(const struct load *l)
 {
-    return l->config.clients + l->config.endpoint_count;
+    return l->config.clients + l->config.endpoint_count * (1 + LOAD_IDLERS);
+}
+
+static bool load_stays(enum trace_part part)
+{
+    return part == PART_READER || part == PART_IDLER;
 }
 
 /* ---- what became of them ------------------------------------------------------------------------------ */
 
 /* Which row an operation counts in. */
 static const char *const load_names[] = {
-    "put",  "get",        "get session", "get stale", "delete",  "cas",     "incr",  "scan",  "mget", "txn",
-    "lock", "put fenced", "unlock",      "watch",     "put ttl", "get ttl", "touch", "pulse", "probe"};
+    "put",  "get",        "get session", "get stale", "delete",  "cas",     "incr",  "scan",  "mget",  "txn",
+    "lock", "put fenced", "unlock",      "watch",     "put ttl", "get ttl", "touch", "pulse", "reader"};
 #define LOAD_ROWS (sizeof load_names / sizeof load_names[0])
 
 static const uint8_t load_row_of[] = {
@@ -93,7 +100,7 @@ static const uint8_t load_row_of[] = {
     [TRACE_BANK] = 7,       [TRACE_MGET] = 8,     [TRACE_TRANSFER_READ] = 8, [TRACE_TRANSFER] = 9,
     [TRACE_LOCK] = 10,      [TRACE_FENCED] = 11,  [TRACE_UNLOCK] = 12,       [TRACE_WATCH] = 13,
     [TRACE_WATCH_END] = 13, [TRACE_TTL_PUT] = 14, [TRACE_TTL_GET] = 15,      [TRACE_TOUCH] = 16,
-    [TRACE_PULSE] = 17,     [TRACE_PROBE] = 18,   [TRACE_BACK] = 1,
+    [TRACE_PULSE] = 17,     [TRACE_READER] = 18,  [TRACE_BACK] = 1,
 };
 
 static void load_count(struct load *l, const struct tracer *t, uint64_t now)
@@ -151,6 +158,13 @@ static bool load_goes_on(const struct load_client *c)
     return c->load->state <= last;
 }
 
+static void load_follow_some_pulse(struct load *l, struct tracer *reader)
+{
+    uint32_t i = (uint32_t)rng_below(&l->trace.rng, l->count - load_first_pulse(l));
+    struct token_place seen = {.shard = i + 1, .index = l->indexes[i + 1]};
+    trace_follow(reader, &l->all[load_first_pulse(l) + i].tracer, seen);
+}
+
 static void load_on_pause(uv_timer_t *timer)
 {
     struct load_client *c = CONTAINER(timer, struct load_client, pause);
@@ -158,6 +172,9 @@ static void load_on_pause(uv_timer_t *timer)
         trace_back(&c->tracer, c->back, load_now());
         load_client_send(c);
     } else if (load_goes_on(c)) {
+        if (load_stays(c->tracer.part)) {
+            load_follow_some_pulse(c->load, &c->tracer);
+        }
         trace_begin(&c->tracer, trace_next(&c->tracer), load_now());
         load_client_send(c);
     } else {
@@ -193,10 +210,10 @@ static void load_read_on(struct load_client *c, uint64_t now)
 
 static uint64_t load_pause_ms(struct load *l, enum trace_part part)
 {
-    if (part == PART_PULSE) {
-        return LOAD_PULSE_MS;
+    if (part == PART_PULSE || part == PART_READER) {
+        return part == PART_PULSE ? LOAD_PULSE_MS : LOAD_READER_MS;
     }
-    return part == PART_PROBE ? LOAD_PROBE_MS : rng_below(&l->trace.rng, LOAD_THINK_MS + 1);
+    return rng_below(&l->trace.rng, (part == PART_IDLER ? LOAD_IDLER_MS : LOAD_THINK_MS) + 1);
 }
 
 static void load_on_answer(struct client_call *call)
@@ -285,6 +302,11 @@ void load_end(struct load *l, void (*done)(void *ctx), void *ctx)
     l->state = LOAD_ENDING;
     l->done = done;
     l->done_ctx = ctx;
+    for (uint64_t i = 0; i < l->count; i++) {
+        if (uv_is_active((uv_handle_t *)&l->all[i].pause)) {
+            uv_timer_start(&l->all[i].pause, load_on_pause, 0, 0); /* nobody waits for an idler's pause */
+        }
+    }
     uv_timer_start(&l->linger, load_on_linger, LOAD_LINGER_MS, 0);
 }
 
@@ -342,14 +364,14 @@ static dkv_err load_open_bank(struct load *l)
     return err;
 }
 
-/* A probe knows one node, so it stays there when others go where they are served. */
+/* Who knows one node stays there when others go where they are served. */
 static struct client_config load_client_config(const struct load *l, enum trace_part part)
 {
     struct client_config config = {.endpoints = l->config.endpoints,
                                    .endpoint_count = l->config.endpoint_count,
                                    .timeout_ms = LOAD_TIMEOUT_MS};
-    if (part == PART_PROBE) {
-        config.endpoints += l->count - l->config.clients;
+    if (load_stays(part)) {
+        config.endpoints += l->count % l->config.endpoint_count;
         config.endpoint_count = 1;
     } else {
         config.first = l->count;
@@ -375,16 +397,16 @@ static dkv_err load_add_client(struct load *l, enum trace_part part)
 
 static dkv_err load_add_clients(struct load *l)
 {
-    l->trace.pulses = load_shards(l) < LOAD_PULSES_MAX ? load_shards(l) : LOAD_PULSES_MAX;
-    l->all = mem_zalloc(load_first_pulse(l) + l->trace.pulses, sizeof l->all[0]);
+    uint32_t pulses = load_shards(l) < LOAD_PULSES_MAX ? load_shards(l) : LOAD_PULSES_MAX;
+    l->all = mem_zalloc(load_first_pulse(l) + pulses, sizeof l->all[0]);
     dkv_err err = l->all == NULL ? DKV_NO_MEMORY : DKV_OK;
     for (uint64_t i = 0; i < l->config.clients && err == DKV_OK; i++) {
         err = load_add_client(l, trace_part(i));
     }
-    for (size_t i = 0; i < l->config.endpoint_count && err == DKV_OK; i++) {
-        err = load_add_client(l, PART_PROBE);
+    for (size_t i = 0; l->count < load_first_pulse(l) && err == DKV_OK; i++) {
+        err = load_add_client(l, i < l->config.endpoint_count ? PART_READER : PART_IDLER);
     }
-    for (uint32_t shard = 1; shard <= l->trace.pulses && err == DKV_OK; shard++) {
+    for (uint32_t shard = 1; shard <= pulses && err == DKV_OK; shard++) {
         err = load_add_client(l, PART_PULSE);
         if (err == DKV_OK) {
             trace_pulse_key(&l->all[l->count - 1].tracer, shard);

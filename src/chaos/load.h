@@ -1,8 +1,13 @@
 /* load.h - clients that do a little of everything to a cluster and write down what they saw.
  *
- * Beside them a client for each shard writes a key there again and again: the *pulse*, which tells for how
- * long a shard took no writes. And a client for each endpoint stays with that node and reads those keys: the
- * *probe*, which sees what a node answers while it is cut off, and its other clients wait for a write.
+ * Beside them work three kinds that do one thing each:
+ *
+ *   pulse    for each of the first shards: writes one key again and again, and so tells for how long the
+ *            shard took no writes;
+ *   reader   for each endpoint: asks only that node, for those keys. It sees what a node answers while it is
+ *            cut off, when its other clients wait for a write or have left;
+ *   idlers   several for each: the same, but seldom. So a frozen node wakes up to reads that were sent after
+ *            the others had gone on without it.
  *
  * Course:
  *   1. load_open() learns the ring and puts the bank's accounts, all at once;

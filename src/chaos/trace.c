@@ -528,7 +528,7 @@ void trace_end(struct tracer *t, uint64_t now)
         trace_end_single(t, "put", trace_new_value(buf_slice(&t->value)), now);
         break;
     case TRACE_BACK:
-    case TRACE_PROBE:
+    case TRACE_READER:
     case TRACE_GET:
     case TRACE_SESSION:
     case TRACE_STALE:

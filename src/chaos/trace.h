@@ -26,7 +26,6 @@ struct trace {
     uint64_t ttl_ms;      /* the longest time to live; from 128 */
     uint64_t timeout_ms;  /* of a call; a watch waits for a fifth of it */
     uint64_t value_bytes; /* to about so many some values of PART_KEYS are filled up; 0: none is */
-    uint32_t pulses;      /* shards that have a client of PART_PULSE: the first ones */
     const struct ring *ring;
     uint64_t lines;    /* out */
     uint64_t answered; /* out: operations with an answer */
@@ -41,8 +40,9 @@ enum trace_part {
     PART_BANK,
     PART_LOCK,
     PART_WATCH,
-    PART_PULSE, /* writes to one shard, again and again: does it live? */
-    PART_PROBE  /* reads what pulses write, and nothing else: it never waits for a write */
+    PART_PULSE,  /* writes to one shard, again and again: does it live? */
+    PART_READER, /* reads what pulses write, and nothing else; it gives up soon, to ask something else */
+    PART_IDLER   /* a reader that seldom asks, and waits for the answer */
 };
 
 enum trace_kind {
@@ -66,7 +66,7 @@ enum trace_kind {
     TRACE_UNLOCK,
     TRACE_WATCH,
     TRACE_PULSE,     /* a put of its own key */
-    TRACE_PROBE,     /* a get of the key of some pulse, at some consistency */
+    TRACE_READER,    /* a get of what trace_follow() chose, at some consistency */
     TRACE_BACK,      /* a linearizable read of the key before, or of one that trace_back() chose */
     TRACE_WATCH_END, /* nothing is sent: what the watcher was to hear */
 };
@@ -108,8 +108,12 @@ enum trace_kind trace_next(struct tracer *t);
 /* Make the request of an operation of that kind ready in t->call, but for cb. now: microseconds. */
 void trace_begin(struct tracer *t, enum trace_kind kind, uint64_t now);
 
-/* Its key becomes that of the pulse of that shard. For a client of PART_PULSE, before its first operation. */
+/* A client of PART_PULSE, before its first operation: its key is to be of that shard. */
 void trace_pulse_key(struct tracer *t, uint32_t shard);
+
+/* A reader or idler, before each operation: it reads the key of that pulse, and its session has seen that
+ * place of the pulse's shard, as if a writer had handed it a token. */
+void trace_follow(struct tracer *t, const struct tracer *pulse, struct token_place seen);
 
 /* When all is over: make the read of the i-th key that single operations write ready, as trace_begin() does,
  * and behind them that of all accounts, so that the history ends with what is there. False: there are no

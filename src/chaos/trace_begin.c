@@ -155,15 +155,6 @@ static void trace_make_scan(struct tracer *t)
     q->limit = (uint32_t)rng_below(&tr->rng, tr->keys < SCAN_KEYS_MAX ? tr->keys : SCAN_KEYS_MAX);
 }
 
-/* It gives up soon, so that a node which cannot answer is asked many things before that is over. */
-static void trace_make_probe(struct tracer *t)
-{
-    struct trace *tr = t->trace;
-    trace_pulse_key(t, 1 + (uint32_t)rng_below(&tr->rng, tr->pulses));
-    trace_weaken(t);
-    t->call.request.timeout_ms = (uint32_t)tr->timeout_ms / 20;
-}
-
 /* Only keys with an odd number are ever relieved of their time to live: any other that stays has lost it. */
 static bool trace_may_stay(const struct tracer *t)
 {
@@ -222,7 +213,7 @@ static const struct trace_shape {
     [TRACE_UNLOCK] = {OP_UNLOCK, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_WATCH] = {OP_WATCH, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_PULSE] = {OP_PUT, READ_LINEARIZABLE, true, true, false, false},
-    [TRACE_PROBE] = {OP_GET, READ_LINEARIZABLE, true, false, false, false},
+    [TRACE_READER] = {OP_GET, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_BACK] = {OP_GET, READ_LINEARIZABLE, true, false, false, false},
     [TRACE_WATCH_END] = {OP_HELLO, READ_LINEARIZABLE, false, false, false, false},
 };
@@ -292,8 +283,9 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
         q->token = buf_slice(&t->cursor);
         q->timeout_ms = (uint32_t)tr->timeout_ms / 5; /* less than any client's patience */
         break;
-    case TRACE_PROBE:
-        trace_make_probe(t);
+    case TRACE_READER:
+        trace_weaken(t);
+        q->timeout_ms /= t->part == PART_READER ? 20 : 1;
         break;
     case TRACE_PULSE: /* its key is as it was made */
     case TRACE_BACK:
@@ -343,6 +335,15 @@ void trace_pulse_key(struct tracer *t, uint32_t shard)
         buf_reset(&t->key);
         buf_printf(&t->key, "pulse/%s/%" PRIu32 "/%" PRIu32, t->trace->prefix, shard, i++);
     } while (ring_find(t->trace->ring, buf_slice(&t->key)) != shard);
+}
+
+void trace_follow(struct tracer *t, const struct tracer *pulse, struct token_place seen)
+{
+    buf_reset(&t->key);
+    buf_put(&t->key, buf_slice(&pulse->key));
+    if (seen.index > 0) {
+        token_add(&t->session, seen);
+    }
 }
 
 bool trace_back(struct tracer *t, uint64_t i, uint64_t now)

@@ -65,8 +65,9 @@ enum trace_kind trace_next(struct tracer *t)
         return trace_next_lock(t);
     case PART_PULSE:
         return TRACE_PULSE;
-    case PART_PROBE:
-        return TRACE_PROBE;
+    case PART_READER:
+    case PART_IDLER:
+        return TRACE_READER;
     case PART_WATCH:
         break;
     }

@@ -37,10 +37,11 @@ for name in n1 n2; do
 done
 kill -CONT "$gone"
 
-# This seed cuts off two nodes in turn, each for over three seconds.
-cuts=("$BIN/dkvctl" chaos run --seconds 10 --seed 943 --faults partition)
-without bounds 9 'the read of "pulse/' "${cuts[@]}" --clients 1 --out "$DIR/bounds" # only probes can see it
-without reads 9 'violation: ' "${cuts[@]}" --out "$DIR/reads"
+# This seed cuts off a node every five seconds, for over three.
+cuts=("$BIN/dkvctl" chaos run --seed 943 --faults partition)
+without age 9 'its bound is' "${cuts[@]}" --seconds 20 --clients 1 --out "$DIR/age"
+grep -q 'the read of "pulse/.*its bound is' <<<"$OUT" || fail "no reader has seen it: $OUT"
+without reads 9 'violation: ' "${cuts[@]}" --seconds 10 --out "$DIR/reads"
 [[ $ERR == *"once more: dkvctl chaos replay --out $DIR/reads 943"* ]] || fail "it does not say how to repeat it: $ERR"
 without acks 9 'violation: ' "$chaos/kill-leader" 2
 without journal 1 'has flipped' "$chaos/bit-flip" 100
@@ -48,6 +49,7 @@ code=0
 wait "$backlog" || code=$?
 [[ $code == 9 && $(<"$DIR/backlog.log") == *'BAD: not all replicas catch up while clients write: shard 1 at n1,'* ]] ||
     fail "without backlog it says ($code): $(<"$DIR/backlog.log")"
+[[ $(tail -n 1 "$DIR/backlog.log") == 'dkvctl: all that is left'* ]] || fail "its hint is not last: $(<"$DIR/backlog.log")"
 say "without backlog: found out"
 code=0
 wait "$idle" || code=$?

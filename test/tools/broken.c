@@ -3,7 +3,7 @@
  *
  *   reads    every replica answers every read from what it has, and asks nobody; it says that they are stale,
  *            which is no excuse
- *   bounds   no replica admits that its state may be older than half a second
+ *   age      no replica admits that its state may be older than half a second
  *   acks     a leader acknowledges puts when it has proposed them, not when they are committed
  *   backlog  a node that was started again takes no entries of its shards
  *   syncs    nothing is synced to the disk
@@ -79,7 +79,7 @@ void __wrap_promise_make(struct router_call *call, struct replica *replica, enum
 bool __wrap_age_tell(const struct age *a, uint64_t applied, uint64_t now_ms, uint64_t *stale_ms)
 {
     bool is_known = __real_age_tell(a, applied, now_ms, stale_ms);
-    if (broken("bounds") && is_known && *stale_ms > 500) {
+    if (broken("age") && is_known && *stale_ms > 500) {
         *stale_ms = 500;
     }
     return is_known;
