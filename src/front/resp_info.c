@@ -56,11 +56,14 @@ static void info_cluster(const struct door *d, struct buf *out)
     buf_put_text(out, "cluster_enabled:1\r\n");
 }
 
+/* Of this node's replicas. Clients expect avg_ttl; 0 is what Redis says when it has no estimate. */
 static void info_keyspace(const struct door *d, struct buf *out)
 {
-    uint64_t keys = node_sum(d->router->config.node, state_keys);
+    const struct node *n = d->router->config.node;
+    uint64_t keys = node_sum(n, state_keys);
     if (keys > 0) {
-        buf_printf(out, "db0:keys=%" PRIu64 ",expires=0,avg_ttl=0\r\n", keys);
+        buf_printf(out, "db0:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=0\r\n", keys,
+                   node_sum(n, state_keys_expiring));
     }
 }
 

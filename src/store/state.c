@@ -221,6 +221,12 @@ uint64_t state_keys(const struct state *s)
     return tree_keys(s->keys);
 }
 
+/* Each lock is due once. */
+uint64_t state_keys_expiring(const struct state *s)
+{
+    return tree_keys(s->due) - tree_keys(s->locks);
+}
+
 uint64_t state_locks(const struct state *s)
 {
     return tree_keys(s->locks);

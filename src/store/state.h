@@ -110,6 +110,7 @@ uint64_t state_depends(const struct state *s); /* how many of those dependencies
 uint64_t state_index(const struct state *s);    /* last applied */
 uint64_t state_log_time(const struct state *s); /* ms; that of the last command applied */
 uint64_t state_keys(const struct state *s);
+uint64_t state_keys_expiring(const struct state *s); /* those with a time to live */
 uint64_t state_locks(const struct state *s);
 uint64_t state_bytes(const struct state *s);  /* of keys and values */
 uint64_t state_memory(const struct state *s); /* about what all tables take, with all around them */

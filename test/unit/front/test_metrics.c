@@ -1,8 +1,9 @@
-/* test_metrics.c - each sample grows when it should, and the text is what Prometheus reads. */
+/* test_metrics.c - each sample grows when it should, the text is what Prometheus reads, and INFO counts. */
 #include "base/mem.h"
 #include "front/door.h"
 #include "proto/native.h"
 #include "unit/front/ask.h"
+#include "unit/front/guest.h"
 #include "unit/front/suites.h"
 
 #include <regex.h>
@@ -508,6 +509,28 @@ START_TEST(a_text_survives_every_failed_allocation)
 }
 END_TEST
 
+START_TEST(info_counts_keys_and_those_that_expire_but_no_locks)
+{
+    struct world *w = running(1, 4);
+    struct asked a;
+    struct hall hall;
+    struct guest guest;
+    ask(w, 1, &(struct request){.op = OP_LOCK, .key = slice_str("l"), .ttl_ms = 60000}, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    hall_open(&hall, w, 1);
+    guest_call(&guest, &hall);
+    ck_assert_str_eq(guest_ask(&guest, "SET a 1"), "+OK");
+    ck_assert_str_eq(guest_ask(&guest, "SET b 1 EX 100"), "+OK");
+    ck_assert_str_eq(guest_ask(&guest, "SET c 1 EX 100"), "+OK");
+    ck_assert_ptr_nonnull(strstr(guest_ask(&guest, "INFO keyspace"), "db0:keys=3,expires=2,"));
+    ck_assert_str_eq(guest_ask(&guest, "SET c 1"), "+OK");
+    ck_assert_ptr_nonnull(strstr(guest_ask(&guest, "INFO keyspace"), "db0:keys=3,expires=1,"));
+    guest_fini(&guest);
+    hall_close(&hall);
+    world_free(w);
+}
+END_TEST
+
 Suite *metrics_suite(void)
 {
     Suite *s = suite_create("metrics");
@@ -521,6 +544,9 @@ Suite *metrics_suite(void)
     tcase_add_test(t, the_text_is_what_prometheus_reads);
     tcase_add_test(t, buckets_add_up_to_the_count);
     tcase_add_test(t, a_text_survives_every_failed_allocation);
+    suite_add_tcase(s, t);
+    t = tcase_create("info");
+    tcase_add_test(t, info_counts_keys_and_those_that_expire_but_no_locks);
     suite_add_tcase(s, t);
     return s;
 }
