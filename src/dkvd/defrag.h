@@ -21,7 +21,7 @@
 
 enum defrag_pace { DEFRAG_IDLE, DEFRAG_CALM, DEFRAG_URGENT };
 
-/* All of it private; all-zero at first. */
+/* All-zero at first; private but for its test. */
 struct defrag {
     uint64_t looked_ms;
     uint64_t peak;          /* bytes resident, when last that had risen by a step */

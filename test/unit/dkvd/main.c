@@ -6,6 +6,7 @@
 int main(void)
 {
     SRunner *runner = srunner_create(conf_file_suite());
+    srunner_add_suite(runner, defrag_suite());
     srunner_add_suite(runner, machine_suite());
     srunner_add_suite(runner, options_suite());
     srunner_set_fork_status(runner, CK_FORK); /* options are read once in a process */

@@ -5,6 +5,7 @@
 #include "lib/asserts.h"
 
 Suite *conf_file_suite(void);
+Suite *defrag_suite(void);
 Suite *machine_suite(void);
 Suite *options_suite(void);
 

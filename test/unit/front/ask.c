@@ -69,6 +69,13 @@ dkv_err put_at(struct world *w, uint32_t node)
     return a.reply.err;
 }
 
+dkv_err delete_at(struct world *w, uint32_t node, const char *key)
+{
+    struct asked a;
+    ask(w, node, &(struct request){.op = OP_DELETE, .key = slice_str(key)}, &a);
+    return a.reply.err;
+}
+
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes)
 {
     static uint64_t value[VALUE_BYTES_MAX / 8];

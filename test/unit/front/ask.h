@@ -29,6 +29,9 @@ void ask(struct world *w, uint32_t node, const struct request *request, struct a
 /* Put the key k through that node: what it answers. */
 dkv_err put_at(struct world *w, uint32_t node);
 
+/* The same of a delete of that key. */
+dkv_err delete_at(struct world *w, uint32_t node, const char *key);
+
 /* Put so many keys, k0 and on, through that node, each with a value that does not compress. */
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes);
 

@@ -20,7 +20,6 @@ test_front_SOURCES = \
 	test/unit/front/test_crowd.c \
 	test/unit/front/test_cursors.c \
 	test/unit/front/test_deadlines.c \
-	test/unit/front/test_defrag.c \
 	test/unit/front/test_disks.c \
 	test/unit/front/test_door.c \
 	test/unit/front/test_drift.c \
@@ -59,7 +58,6 @@ test_front_SOURCES = \
 	test/unit/front/watcher.h \
 	test/unit/front/web.c \
 	test/unit/front/web.h \
-	src/dkvd/defrag.c src/dkvd/defrag.h \
 	$(simulated_nodes)
 test_front_LDADD = libtest.a libbackup.a libfront.a libpages.a libshard.a librepl.a libwal.a libpeer.a libstore.a libtopo.a libproto.a libbase.a \
 	$(CHECK_LIBS) $(RAFT_LIBS) $(MSGPACK_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS)

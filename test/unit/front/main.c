@@ -32,7 +32,6 @@ int main(void)
     srunner_add_suite(runner, watch_load_suite());
     srunner_add_suite(runner, cluster_suite());
     srunner_add_suite(runner, deadlines_suite());
-    srunner_add_suite(runner, defrag_suite());
     srunner_add_suite(runner, disks_suite());
     srunner_add_suite(runner, drift_suite());
     srunner_add_suite(runner, elections_suite());

@@ -10,7 +10,6 @@ Suite *cluster_suite(void);
 Suite *bulkhead_suite(void);
 Suite *crowd_suite(void);
 Suite *cursors_suite(void);
-Suite *defrag_suite(void);
 Suite *disks_suite(void);
 Suite *drift_suite(void);
 Suite *door_suite(void);

@@ -73,14 +73,6 @@ static void put_until_refused(uint32_t node, struct asked *a)
     ck_assert_int_eq(a->reply.err, DKV_NO_SPACE);
 }
 
-static dkv_err delete_at(uint32_t node, const char *key)
-{
-    struct asked a;
-    struct request d = {.op = OP_DELETE, .key = slice_str(key)};
-    ask(world, node, &d, &a);
-    return a.reply.err;
-}
-
 static dkv_err get_at(uint32_t node, const char *key)
 {
     struct asked a;
@@ -109,7 +101,7 @@ START_TEST(below_the_floor_puts_are_refused_with_the_figures_and_all_else_is_ser
                                "puts are refused, deletes make room");
     ck_assert_uint_eq(applied(1), before); /* not even in the log */
     ck_assert_int_eq(get_at(1, "k"), DKV_OK);
-    ck_assert_int_eq(delete_at(1, "k"), DKV_OK);
+    ck_assert_int_eq(delete_at(world, 1, "k"), DKV_OK);
     leave_room(1, UINT64_MAX);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(world, 1), DKV_OK);
@@ -147,7 +139,7 @@ START_TEST(deletes_get_half_of_the_floor_however_little_puts_have_left)
     do {
         ck_assert_uint_lt(used, world->floor.bytes);
         leave_room(1, world->floor.bytes / 2 - 1); /* so the journal is never crowded */
-        err = delete_at(1, "k");
+        err = delete_at(world, 1, "k");
         used = world_disk_usage(world->hosts[1].disk).bytes - before;
     } while (err != DKV_NO_SPACE);
     ck_assert_uint_ge(used, world->floor.bytes / 2 - world->segment_bytes);
@@ -162,7 +154,7 @@ START_TEST(puts_that_could_fill_the_floor_between_two_looks_leave_room_for_delet
     leave_room(1, 2 * world->floor.bytes);
     put_until_refused(1, &a);
     pass_ms(world, 2000);
-    ck_assert_int_eq(delete_at(1, "k"), DKV_OK);
+    ck_assert_int_eq(delete_at(world, 1, "k"), DKV_OK);
 }
 END_TEST
 
@@ -193,7 +185,7 @@ START_TEST(puts_that_were_under_way_do_not_count_against_deletes)
     }
     pass_ms(world, 5000);
     ck_assert(asked[PUTS - 1].done && asked[PUTS - 1].reply.err == DKV_OK);
-    ck_assert_int_eq(delete_at(1, "k"), DKV_OK);
+    ck_assert_int_eq(delete_at(world, 1, "k"), DKV_OK);
 }
 END_TEST
 
@@ -322,7 +314,7 @@ START_TEST(a_leader_with_room_leaves_its_full_followers_room_for_deletes)
                                "puts are refused, deletes make room");
     pass_ms(world, 5000);
     ck_assert_int_eq(put_at(world, leader), DKV_NO_SPACE);
-    ck_assert_int_eq(delete_at(leader, "k"), DKV_OK);
+    ck_assert_int_eq(delete_at(world, leader, "k"), DKV_OK);
     leave_room(one, UINT64_MAX);
     pass_ms(world, 2000);
     ck_assert_int_eq(put_at(world, leader), DKV_OK);

@@ -1,10 +1,11 @@
 /* test_defrag.c - when a node sweeps, and how fast; the test says what the process has, and what time it is.
  * That a sweep does close holes is shown by test/integration/defrag.sh. */
+#include "base/log.h"
 #include "dkvd/defrag.h"
 #include "front/router_internal.h"
 #include "shard/node_internal.h"
+#include "unit/dkvd/suites.h"
 #include "unit/front/ask.h"
-#include "unit/front/suites.h"
 
 #include <stdio.h>
 
@@ -34,6 +35,7 @@ static uint64_t tell_time(void *ctx)
 
 static void setup(void)
 {
+    log_set_level(LOG_ERROR);
     world = running_large(1, 1);
     world->hosts[1].router->config.resident = tell_resident;
     router_set_limits(world->hosts[1].router, &(struct router_limits){.memory = LIMIT});
@@ -89,11 +91,9 @@ static void put_values(void)
 static void delete_values(unsigned from, unsigned to)
 {
     for (unsigned i = from; i < to; i++) {
-        struct asked a;
         char key[16];
         snprintf(key, sizeof key, "k%u", i);
-        ask(world, 1, &(struct request){.op = OP_DELETE, .key = slice_str(key)}, &a);
-        ck_assert_int_eq(a.reply.err, DKV_OK);
+        ck_assert_int_eq(delete_at(world, 1, key), DKV_OK);
     }
     pass_ms(world, SETTLE_MS);
 }
@@ -156,21 +156,22 @@ START_TEST(a_calm_sweep_becomes_urgent_at_the_next_look)
 }
 END_TEST
 
+static const struct {
+    enum defrag_pace pace;
+    uint64_t work_us, part_us;
+} parts[] = {
+    {DEFRAG_CALM, 0, 200},       {DEFRAG_CALM, 7900, 2000},     {DEFRAG_CALM, 90000, 10000},
+    {DEFRAG_URGENT, 1900, 8000}, {DEFRAG_URGENT, 15000, 10000},
+};
+
 START_TEST(a_part_takes_its_share_of_the_turn_within_bounds)
 {
-    static const struct {
-        enum defrag_pace pace;
-        uint64_t work_us, part_us;
-    } cases[] = {
-        {DEFRAG_CALM, 0, 200},       {DEFRAG_CALM, 7900, 2000},     {DEFRAG_CALM, 90000, 10000},
-        {DEFRAG_URGENT, 1900, 8000}, {DEFRAG_URGENT, 15000, 10000},
-    };
     resident = 2 * LIMIT;
     ck_assert(turn(1000000));
-    defrag.pace = cases[_i].pace;
-    uint64_t began_us = now_us + cases[_i].work_us + STEP_US;
-    ck_assert(turn(cases[_i].work_us));
-    ck_assert_uint_eq(now_us - began_us, cases[_i].part_us);
+    defrag.pace = parts[_i].pace;
+    uint64_t began_us = now_us + parts[_i].work_us + STEP_US;
+    ck_assert(turn(parts[_i].work_us));
+    ck_assert_uint_eq(now_us - began_us, parts[_i].part_us);
 }
 END_TEST
 
@@ -203,7 +204,8 @@ Suite *defrag_suite(void)
     tcase_add_test(t, what_a_sweep_takes_itself_is_no_reason_for_another);
     tcase_add_test(t, enough_deletes_bring_one_calm_sweep);
     tcase_add_test(t, a_calm_sweep_becomes_urgent_at_the_next_look);
-    tcase_add_loop_test(t, a_part_takes_its_share_of_the_turn_within_bounds, 0, 5);
+    tcase_add_loop_test(t, a_part_takes_its_share_of_the_turn_within_bounds, 0,
+                        (int)(sizeof parts / sizeof parts[0]));
     tcase_add_test(t, a_sweep_waits_for_a_view_that_keeps_much_of_what_was_moved);
     suite_add_tcase(s, t);
     return s;
