@@ -5,7 +5,8 @@
  *   pulse    for each of the first shards: writes one key again and again, and so tells for how long the
  *            shard took no writes;
  *   reader   for each endpoint: asks only that node, for those keys. It sees what a node answers while it is
- *            cut off, when its other clients wait for a write or have left;
+ *            cut off, when its other clients wait for a write or have left. Its session has the newest
+ *            index that any client has heard of;
  *   idlers   several for each: the same, but seldom. So a frozen node wakes up to reads that were sent after
  *            the others had gone on without it.
  *

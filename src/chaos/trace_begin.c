@@ -7,6 +7,8 @@
 
 #include <inttypes.h>
 
+#define TRACE_READER_MS 250u /* after so long a reader gives up a read */
+
 /* family: k for most operations, n for numbers, e for those that expire. */
 static void trace_key(struct tracer *t, char family, struct buf *key)
 {
@@ -155,6 +157,24 @@ static void trace_make_scan(struct tracer *t)
     q->limit = (uint32_t)rng_below(&tr->rng, tr->keys < SCAN_KEYS_MAX ? tr->keys : SCAN_KEYS_MAX);
 }
 
+static void trace_make_read(struct tracer *t)
+{
+    trace_weaken(t);
+    if (t->part == PART_READER) {
+        t->call.request.timeout_ms = TRACE_READER_MS;
+    }
+}
+
+static void trace_make_watch(struct tracer *t)
+{
+    struct request *q = &t->call.request;
+    buf_reset(&t->key);
+    buf_printf(&t->key, "%s/", t->trace->prefix);
+    q->by_prefix = true;
+    q->token = buf_slice(&t->cursor);
+    q->timeout_ms = (uint32_t)t->trace->timeout_ms / 5; /* less than any client's patience */
+}
+
 /* Only keys with an odd number are ever relieved of their time to live: any other that stays has lost it. */
 static bool trace_may_stay(const struct tracer *t)
 {
@@ -277,15 +297,10 @@ static void trace_choose(struct tracer *t, enum trace_kind kind)
         trace_make_fenced(t);
         break;
     case TRACE_WATCH:
-        buf_reset(&t->key);
-        buf_printf(&t->key, "%s/", tr->prefix);
-        q->by_prefix = true;
-        q->token = buf_slice(&t->cursor);
-        q->timeout_ms = (uint32_t)tr->timeout_ms / 5; /* less than any client's patience */
+        trace_make_watch(t);
         break;
     case TRACE_READER:
-        trace_weaken(t);
-        q->timeout_ms /= t->part == PART_READER ? 20 : 1;
+        trace_make_read(t);
         break;
     case TRACE_PULSE: /* its key is as it was made */
     case TRACE_BACK:

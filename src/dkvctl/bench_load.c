@@ -20,9 +20,9 @@
 #include "dkvctl/bench_wire.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
+#include "net/process.h"
 #include "dkvctl/session.h"
 
-#include <sys/resource.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -339,16 +339,6 @@ static int bench_run_phases(struct bench *b)
 
 /* ---- begin and end ------------------------------------------------------------------------------------ */
 
-/* Every client is a descriptor. */
-static void bench_raise_descriptors(void)
-{
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        limit.rlim_cur = limit.rlim_max;
-        setrlimit(RLIMIT_NOFILE, &limit);
-    }
-}
-
 static bool bench_make_slots(struct bench *b)
 {
     uint64_t each = b->fills && b->pipeline < BENCH_FILL_SLOTS ? BENCH_FILL_SLOTS : b->pipeline;
@@ -412,7 +402,7 @@ int bench_run(struct bench *b)
 {
     b->loop = session_loop(b->ctl);
     b->transport = b->wire == NULL ? &bench_native : &bench_raw;
-    bench_raise_descriptors();
+    process_allow_all_files(); /* every client is one */
     if (b->loop == NULL || !bench_make_slots(b) || !bench_make_values(b) || !bench_start_clocks(b)) {
         return out_no_memory();
     }

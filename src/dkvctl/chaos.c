@@ -479,6 +479,7 @@ static dkv_err chaos_open_load(struct chaos *c, struct course *o, FILE *history,
                                        .seed = c->seed,
                                        .prefix = prefix,
                                        .out = history};
+    process_allow_all_files(); /* a client may have one for each node */
     return load_open(&config, &c->load);
 }
 

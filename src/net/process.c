@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/wait.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define FIELD_STATE   3
@@ -73,6 +74,15 @@ uint64_t process_resident(void)
     process_read("/proc/self/stat", stat);
     bool is_told = text_parse_u64(process_field(stat, FIELD_PAGES), &pages) == DKV_OK;
     return is_told ? pages * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
+}
+
+void process_allow_all_files(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        setrlimit(RLIMIT_NOFILE, &limit);
+    }
 }
 
 bool process_sees_itself(void)

@@ -25,6 +25,9 @@ struct process process_look(pid_t pid);
 /* Bytes of memory that this process has resident; 0: /proc does not tell. */
 uint64_t process_resident(void);
 
+/* This process may have as many descriptors as its hard limit says, if the system lets it. */
+void process_allow_all_files(void);
+
 /* /proc is there, and not that of another pid namespace, whose numbers are those of other processes. */
 bool process_sees_itself(void);
 

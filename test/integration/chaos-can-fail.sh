@@ -41,6 +41,8 @@ kill -CONT "$gone"
 cuts=("$BIN/dkvctl" chaos run --seed 943 --faults partition)
 without age 9 'its bound is' "${cuts[@]}" --seconds 20 --clients 1 --out "$DIR/age"
 grep -q 'the read of "pulse/.*its bound is' <<<"$OUT" || fail "no reader has seen it: $OUT"
+sed -nE 's|.*"op":"get","key":"pulse/.*"call":([0-9]+),"return":([0-9]+),"outcome":"ok".*|\1 \2|p' "$DIR/age/943/history.jsonl" |
+    awk '$2 - $1 > 1000000 { waited = 1 } END { exit !waited }' || fail "no idler has waited a second for its answer"
 without reads 9 'violation: ' "${cuts[@]}" --seconds 10 --out "$DIR/reads"
 [[ $ERR == *"once more: dkvctl chaos replay --out $DIR/reads 943"* ]] || fail "it does not say how to repeat it: $ERR"
 without acks 9 'violation: ' "$chaos/kill-leader" 2

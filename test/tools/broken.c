@@ -76,6 +76,7 @@ void __wrap_promise_make(struct router_call *call, struct replica *replica, enum
     __real_promise_make(call, replica, broken("reads") ? READ_STALE : given);
 }
 
+/* Not replica_bound(): its own file calls that, too. */
 bool __wrap_age_tell(const struct age *a, uint64_t applied, uint64_t now_ms, uint64_t *stale_ms)
 {
     bool is_known = __real_age_tell(a, applied, now_ms, stale_ms);

@@ -1,4 +1,4 @@
-/* test_trace.c - what is asked of a watcher at the end of a run, and how long values are told. */
+/* test_trace.c - what is asked of a watcher at the end, what a reader asks, how long values are told. */
 #include "suites.h"
 
 #include "chaos/trace.h"
@@ -77,6 +77,30 @@ START_TEST(a_watcher_that_lost_events_tells_how_far_it_had_come_and_goes_on_as_a
 }
 END_TEST
 
+START_TEST(a_reader_asks_for_the_key_of_a_pulse_with_what_others_have_seen)
+{
+    struct trace tr = {.timeout_ms = 5000};
+    struct tracer pulse = {0};
+    struct tracer reader = {.trace = &tr, .part = PART_READER};
+    const struct request *q = &reader.call.request;
+    struct token sent;
+    struct token_place seen;
+    buf_put_text(&pulse.key, "p");
+    trace_follow(&reader, &pulse, (struct token_place){.shard = 2, .index = 9});
+    for (unsigned i = 0; i < 100 && q->consistency != READ_SESSION; i++) {
+        trace_begin(&reader, trace_next(&reader), 1);
+    }
+    ck_assert(slice_eq(q->key, slice_str("p")));
+    ck_assert_uint_lt(q->timeout_ms, tr.timeout_ms);
+    ck_assert_int_eq(token_decode(q->token, &sent), DKV_OK);
+    ck_assert(token_find(&sent, 2, &seen));
+    ck_assert_uint_eq(seen.index, 9);
+    token_fini(&sent);
+    tracer_fini(&reader);
+    tracer_fini(&pulse);
+}
+END_TEST
+
 /* The line of a get that finds this value; the caller frees it. */
 static char *line_of_get(struct slice value)
 {
@@ -124,6 +148,7 @@ Suite *trace_suite(void)
     tcase_add_test(c, a_watcher_is_behind_until_it_has_passed_what_was_acknowledged);
     tcase_add_test(c, a_watcher_without_a_cursor_is_behind);
     tcase_add_test(c, a_watcher_that_lost_events_tells_how_far_it_had_come_and_goes_on_as_another);
+    tcase_add_test(c, a_reader_asks_for_the_key_of_a_pulse_with_what_others_have_seen);
     tcase_add_loop_test(c, a_long_value_is_told_in_short_and_as_another_if_any_of_it_is_wrong, 0, 3);
     suite_add_tcase(s, c);
     return s;
