@@ -20,8 +20,8 @@
 #include "dkvctl/bench_wire.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
-#include "net/process.h"
 #include "dkvctl/session.h"
+#include "net/process.h"
 
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -402,7 +402,7 @@ int bench_run(struct bench *b)
 {
     b->loop = session_loop(b->ctl);
     b->transport = b->wire == NULL ? &bench_native : &bench_raw;
-    process_allow_all_files(); /* every client is one */
+    process_allow_files(UINT64_MAX); /* every client is one */
     if (b->loop == NULL || !bench_make_slots(b) || !bench_make_values(b) || !bench_start_clocks(b)) {
         return out_no_memory();
     }

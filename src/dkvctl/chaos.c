@@ -16,8 +16,8 @@
 
 #include "dkvctl/judge.h"
 #include "dkvctl/output.h"
-#include "net/process.h"
 #include "dkvctl/session.h"
+#include "net/process.h"
 #include "proto/shard_view.h"
 
 #include <errno.h>
@@ -479,7 +479,7 @@ static dkv_err chaos_open_load(struct chaos *c, struct course *o, FILE *history,
                                        .seed = c->seed,
                                        .prefix = prefix,
                                        .out = history};
-    process_allow_all_files(); /* a client may have one for each node */
+    process_allow_files(UINT64_MAX); /* a client may have one for each node */
     return load_open(&config, &c->load);
 }
 

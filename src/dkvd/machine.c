@@ -10,7 +10,6 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -94,22 +93,6 @@ uint64_t machine_memory_for_data(uint64_t bytes, uint64_t replicas)
     uint64_t data = replicas == 0 ? rest : rest / (replicas + 1) * replicas;
     uint64_t most = bytes / 100 * MEMORY_PERCENT;
     return data < most ? data : most;
-}
-
-uint64_t machine_files(uint64_t wanted)
-{
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        return 0;
-    }
-    if (limit.rlim_cur < wanted) {
-        rlim_t before = limit.rlim_cur;
-        limit.rlim_cur = limit.rlim_max < wanted ? limit.rlim_max : wanted;
-        if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
-            return before;
-        }
-    }
-    return limit.rlim_cur;
 }
 
 /* Of all threads that have the first policy. */

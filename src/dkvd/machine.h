@@ -1,4 +1,4 @@
-/* machine.h - what this machine gives a process: memory, descriptors and its turn on the processor. */
+/* machine.h - what this machine gives a process: memory and its turn on the processor. */
 #ifndef DKV_DKVD_MACHINE_H
 #define DKV_DKVD_MACHINE_H
 
@@ -13,10 +13,6 @@ uint64_t machine_memory(const char *root);
  * does not count: buffers, and the second copy of one shard while its snapshot is written or taken over
  * (doc/notes/backpressure.md). UINT64_MAX stays that. */
 uint64_t machine_memory_for_data(uint64_t bytes, uint64_t replicas);
-
-/* Raise the process's own limit of open files, as far as the hard limit lets it, so that wanted may be open.
- * Returns how many may be open: possibly fewer, possibly more. */
-uint64_t machine_files(uint64_t wanted);
 
 /* How busy this process was; all zero at first. */
 struct machine_pace {

@@ -198,7 +198,8 @@ static uint32_t server_fit_conns(const struct options *o)
 {
     uint64_t wanted = o->settings.max_conns;
     uint64_t other = FILES_RESERVED + (uint64_t)FILES_PER_NODE * o->map->node_count;
-    uint64_t files = machine_files(wanted + server_web_conns((uint32_t)wanted) + other + FILES_STRANGERS);
+    uint64_t files =
+        process_allow_files(wanted + server_web_conns((uint32_t)wanted) + other + FILES_STRANGERS);
     uint64_t fit = files <= other ? 0 : (files - other) * 2 / 3;
     if (fit >= wanted) {
         return (uint32_t)wanted;

@@ -1,5 +1,5 @@
-/* process.h - what the kernel tells of a process (proc(5), /proc/PID/stat), and the signals that end one.
- * Blocks, though never for long. */
+/* process.h - what the kernel tells of a process (proc(5), /proc/PID/stat), the signals that end one,
+ * and its limit of open files. Blocks, though never for long. */
 #ifndef DKV_NET_PROCESS_H
 #define DKV_NET_PROCESS_H
 
@@ -25,8 +25,9 @@ struct process process_look(pid_t pid);
 /* Bytes of memory that this process has resident; 0: /proc does not tell. */
 uint64_t process_resident(void);
 
-/* This process may have as many descriptors as its hard limit says, if the system lets it. */
-void process_allow_all_files(void);
+/* Raise the process's own limit of open files, as far as the hard limit lets it, so that wanted may be open.
+ * Returns how many may be open: possibly fewer, possibly more. */
+uint64_t process_allow_files(uint64_t wanted);
 
 /* /proc is there, and not that of another pid namespace, whose numbers are those of other processes. */
 bool process_sees_itself(void);

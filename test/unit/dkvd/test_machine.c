@@ -1,4 +1,4 @@
-/* test_machine.c - what the kernel says of memory and descriptors, and is told of us. */
+/* test_machine.c - what the kernel says of memory, and is told of us. */
 #include "dkvd/machine.h"
 #include "suites.h"
 
@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -85,18 +84,6 @@ START_TEST(data_leaves_room_for_buffers_and_for_one_more_shard)
 }
 END_TEST
 
-START_TEST(the_soft_limit_of_files_rises_as_far_as_the_hard_one)
-{
-    struct rlimit limit = {.rlim_cur = 50, .rlim_max = 100}; /* each test has a process of its own */
-    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
-    ck_assert_uint_eq(machine_files(40), 50);
-    ck_assert_uint_eq(machine_files(80), 80);
-    ck_assert_uint_eq(machine_files(1000), 100);
-    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
-    ck_assert_uint_eq(limit.rlim_cur, 100);
-}
-END_TEST
-
 /* Takes so much processor time. */
 static void work_ms(uint64_t ms)
 {
@@ -169,7 +156,6 @@ Suite *machine_suite(void)
                         sizeof limits / sizeof limits[0]);
     tcase_add_loop_test(cases, data_leaves_room_for_buffers_and_for_one_more_shard, 0,
                         sizeof shares / sizeof shares[0]);
-    tcase_add_test(cases, the_soft_limit_of_files_rises_as_far_as_the_hard_one);
     tcase_add_test(cases, who_is_busy_works_in_batches_until_there_is_little_to_do);
     tcase_add_test(cases, a_chosen_policy_is_left_alone);
     tcase_add_test(cases, a_chosen_policy_stays_when_there_is_little_to_do);

@@ -1,4 +1,4 @@
-/* test_process.c - a signal reaches all that a process has started, and nobody else.
+/* test_process.c - a signal reaches all that a process has started, and nobody else; its limit of files.
  *
  * The signal is one that others ignore: a bug here must not end the programs of whoever runs the tests. */
 #include "base/ensure.h"
@@ -7,6 +7,7 @@
 
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -84,11 +85,24 @@ START_TEST(three_generations_are_signalled_and_no_sibling_older_or_younger)
 }
 END_TEST
 
+START_TEST(the_soft_limit_of_files_rises_as_far_as_the_hard_one)
+{
+    struct rlimit limit = {.rlim_cur = 50, .rlim_max = 100}; /* each test has a process of its own */
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    ck_assert_uint_eq(process_allow_files(40), 50);
+    ck_assert_uint_eq(process_allow_files(80), 80);
+    ck_assert_uint_eq(process_allow_files(1000), 100);
+    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    ck_assert_uint_eq(limit.rlim_cur, 100);
+}
+END_TEST
+
 Suite *process_suite(void)
 {
     Suite *s = suite_create("process");
     TCase *t = tcase_create("process");
     tcase_add_test(t, three_generations_are_signalled_and_no_sibling_older_or_younger);
+    tcase_add_test(t, the_soft_limit_of_files_rises_as_far_as_the_hard_one);
     suite_add_tcase(s, t);
     return s;
 }
