@@ -135,7 +135,7 @@ void admit_note_memory(struct router *r, uint64_t used)
 {
     static const char *const names[] = {
         [MEMORY_WELL] = "well", [MEMORY_NEAR] = "near", [MEMORY_OVER] = "over"};
-    uint64_t max = r->config.limits.memory;
+    uint64_t max = router_memory_limit(r);
     enum memory_level level = admit_level_of(used, max);
     if (level < r->memory_level) {
         level = admit_level_of(used + max / 8, max);
@@ -159,8 +159,8 @@ void admit_look_at_memory(const struct router *r, struct buf *why)
 {
     uint64_t used = router_memory(r);
     /* The put that would go over the limit is refused, so a full node mostly stays just below it. */
-    if (used + r->refused_bytes > r->config.limits.memory) {
-        admit_explain_memory(node_name(r->config.node), used, r->config.limits.memory, why);
+    if (used + r->refused_bytes > router_memory_limit(r)) {
+        admit_explain_memory(node_name(r->config.node), used, router_memory_limit(r), why);
     }
 }
 
@@ -229,7 +229,7 @@ static void admit_refuse_memory(struct router_call *call, const char *node, uint
 static bool admit_memory_here(struct router_call *call, struct replica *replica)
 {
     struct router *r = call->router;
-    uint64_t max = r->config.limits.memory;
+    uint64_t max = router_memory_limit(r);
     uint64_t used = router_memory(r); /* this write is counted in it */
     bool full = used > max && used - max > admit_leeway(call, replica, node_self(r->config.node), max);
     admit_note_memory(r, used);

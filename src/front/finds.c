@@ -11,7 +11,7 @@
 static uint64_t finds_room(const struct router *r)
 {
     uint64_t used = router_memory(r);
-    uint64_t free_bytes = used < r->config.limits.memory ? r->config.limits.memory - used : 0;
+    uint64_t free_bytes = used < router_memory_limit(r) ? router_memory_limit(r) - used : 0;
     return free_bytes / 2 / node_map(r->config.node)->node_count / VALUE_BYTES_MAX;
 }
 

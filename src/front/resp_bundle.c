@@ -27,7 +27,7 @@ static bool bundle_make_room(const struct conn *c)
 {
     struct router *r = c->door->router;
     struct bundle_budget *budget = &c->door->resp.bundled;
-    uint64_t room = r->config.limits.memory < ANSWERS_BYTES_MAX ? r->config.limits.memory : ANSWERS_BYTES_MAX;
+    uint64_t room = router_memory_limit(r) < ANSWERS_BYTES_MAX ? router_memory_limit(r) : ANSWERS_BYTES_MAX;
     uint64_t most = room / BUDGET_PART / node_map(router_node(r))->node_count;
     if (budget->found + budget->expected + TXN_BYTES_MAX > most && once_end_round(&r->once)) {
         budget->found = 0;
