@@ -1,7 +1,10 @@
 #!/usr/bin/env bash
-# A leader that was paused while its successor wrote never returns the old value, not even to a get sent in between.
+# A leader that was paused while its successor wrote never returns the old value, not even to a get sent in between. What the others
+# send it is held back until it has woken up: else it would hear of its successor before it looks at a get.
 source "$(dirname "$0")/../lib/cluster.sh"
+source "$(dirname "$0")/../lib/relay.sh"
 cluster_init "$@"
+relay_start n1 n2 n3
 cluster_start
 cluster_wait_spread
 
@@ -31,6 +34,7 @@ for round in 1 2 3; do
     old=$(leader_of "$key")
     rm -f "$DIR"/answer.*
     node_signal STOP "$old"
+    relay_tell "$old" in stall
     begin=$(now_ms)
     wait_until 20 "a write through the successor of $old" quiet ctl_but "$old" -t 1s put "$key" "new-$round"
     took=$(($(now_ms) - begin))
@@ -42,8 +46,11 @@ for round in 1 2 3; do
     for i in {9..16}; do
         ask "$old" "$DIR/answer.$i"
     done
+    expect 0 ctl_at "$old" get -c stale "$key"
+    [[ $OUT != "new-$round" ]] || fail "$old has heard of its successor"
+    relay_tell "$old" in heal
     wait_until 15 "16 answers of $old" answers_are_there
-    new=$(grep -alF "new-$round" "$DIR"/answer.* | wc -l)
+    new=$(grep -alF "new-$round" "$DIR"/answer.* | wc -l) || true
     stale=$(grep -alE "old|new-[^$round]" "$DIR"/answer.* | wc -l) || true
     [[ $stale == 0 ]] || fail "$old answered $stale of 16 gets with an old value after new-$round was acknowledged"
     ((new > 0)) || fail "$old answered no get with the value"
