@@ -25,6 +25,7 @@ static const struct {
     [FAULT_ONE_WAY] = {"one-way", 200, 5000, true},
     [FAULT_FLAPPING] = {"flapping", 1000, 4000, true},
     [FAULT_SLOW_LINK] = {"slow-link", 500, 4000, true},
+    [FAULT_SUSPEND] = {"suspend", 3000, 5000, true},
 };
 
 const char *fault_name(enum fault_kind kind)

@@ -17,12 +17,14 @@ enum fault_kind {
     FAULT_ONE_WAY,   /* a node sends and is not heard, or hears and cannot send */
     FAULT_FLAPPING,  /* a node is cut off and back, again and again */
     FAULT_SLOW_LINK, /* all that reaches a node comes late */
+    FAULT_SUSPEND, /* paused and cut off, and it goes on before its network does: nobody tells it the news */
     FAULT_KINDS
 };
 
-#define FAULT_NODES_MAX 32u  /* a bit each */
-#define FAULT_FLAP_MS   150u /* half of a flap */
-#define FAULT_SLOW_MS   40u  /* how late */
+#define FAULT_NODES_MAX 32u   /* a bit each */
+#define FAULT_FLAP_MS   150u  /* half of a flap */
+#define FAULT_SLOW_MS   40u   /* how late */
+#define FAULT_ALONE_MS  1000u /* the end of a suspension: the node runs, and is still cut off */
 
 /* Nodes are bits, bit 0 the first one. */
 struct fault {

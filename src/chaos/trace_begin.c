@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-#define TRACE_READER_MS 250u /* after so long a reader gives up a read */
+#define TRACE_GIVE_UP_MS 100u /* a reader: while it waits for one shard it sees nothing of the others */
 
 /* family: k for most operations, n for numbers, e for those that expire. */
 static void trace_key(struct tracer *t, char family, struct buf *key)
@@ -161,7 +161,7 @@ static void trace_make_read(struct tracer *t)
 {
     trace_weaken(t);
     if (t->part == PART_READER) {
-        t->call.request.timeout_ms = TRACE_READER_MS;
+        t->call.request.timeout_ms = TRACE_GIVE_UP_MS;
     }
 }
 

@@ -275,6 +275,10 @@ void chaos_nodes_hurt(struct chaos_nodes *n, const struct fault *f)
     case FAULT_SLOW_LINK:
         relay_tell(n, "n%u in delay %u\n", (unsigned)__builtin_ctz(f->nodes) + 1, FAULT_SLOW_MS);
         break;
+    case FAULT_SUSPEND:
+        nodes_signal(n, f, SIGSTOP);
+        nodes_part(n, f, true);
+        break;
     case FAULT_KINDS:
         break;
     }
@@ -300,6 +304,10 @@ void chaos_nodes_heal(struct chaos_nodes *n, const struct fault *f)
         break;
     case FAULT_SLOW_LINK:
         relay_tell(n, "n%u in heal\n", (unsigned)__builtin_ctz(f->nodes) + 1);
+        break;
+    case FAULT_SUSPEND:
+        nodes_signal(n, f, SIGCONT); /* if it ends early */
+        nodes_part(n, f, false);
         break;
     case FAULT_KINDS:
         break;
@@ -363,6 +371,9 @@ void chaos_nodes_turn(struct chaos_nodes *n, const struct fault *f, uint64_t sin
     }
     if (f != NULL && f->kind == FAULT_FLAPPING) {
         nodes_part(n, f, since_ms / FAULT_FLAP_MS % 2 == 0);
+    }
+    if (f != NULL && f->kind == FAULT_SUSPEND && since_ms + FAULT_ALONE_MS >= f->for_ms) {
+        nodes_signal(n, f, SIGCONT);
     }
 }
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one that calls old
-# answers fresh, one that acknowledges writes too early, one whose replica stays behind, one that does not sync, one that
-# starts with a damaged journal and one that keeps keys for ever and tells watchers nothing are each found out. So is a
-# cluster that is gone, and soon.
+# Chaos that could not fail would prove nothing: a store that answers reads from whatever it has, one whose leaders do
+# not ask whether they still lead, one that calls old answers fresh, one that acknowledges writes too early, one whose replica
+# stays behind, one that does not sync, one that starts with a damaged journal and one that keeps keys for ever and tells
+# watchers nothing are each found out. So is a cluster that is gone, and soon.
 # Long: it takes two minutes.
 source "$(dirname "$0")/../lib/cluster.sh"
 chaos=$(cd "$(dirname "$0")/../../scripts/chaos" && pwd)
@@ -45,6 +45,8 @@ sed -nE 's|.*"op":"get","key":"pulse/.*"call":([0-9]+),"return":([0-9]+),"outcom
     awk '$2 - $1 > 1000000 { waited = 1 } END { exit !waited }' || fail "no idler has waited a second for its answer"
 without reads 9 'violation: ' "${cuts[@]}" --seconds 10 --out "$DIR/reads"
 [[ $ERR == *"once more: dkvctl chaos replay --out $DIR/reads 943"* ]] || fail "it does not say how to repeat it: $ERR"
+# This one suspends each node once, for four seconds.
+without quorum 9 'cannot be ordered' "$BIN/dkvctl" chaos run --seed 1452 --faults suspend --seconds 16 --clients 1 --out "$DIR/quorum"
 without acks 9 'violation: ' "$chaos/kill-leader" 2
 without journal 1 'has flipped' "$chaos/bit-flip" 100
 code=0

@@ -3,6 +3,7 @@
  *
  *   reads    every replica answers every read from what it has, and asks nobody; it says that they are stale,
  *            which is no excuse
+ *   quorum   a read is confirmed by the leader's word alone
  *   age      no replica admits that its state may be older than half a second
  *   acks     a leader acknowledges puts when it has proposed them, not when they are committed
  *   backlog  a node that was started again takes no entries of its shards
@@ -34,6 +35,8 @@ bool __real_replica_wants_round(const struct replica *r, bool rested);
 bool __wrap_replica_wants_round(const struct replica *r, bool rested);
 void __real_promise_make(struct router_call *call, struct replica *replica, enum consistency given);
 void __wrap_promise_make(struct router_call *call, struct replica *replica, enum consistency given);
+void __real_replica_round_begin(struct replica *r, uint64_t now_ms, uint64_t round);
+void __wrap_replica_round_begin(struct replica *r, uint64_t now_ms, uint64_t round);
 bool __real_age_tell(const struct age *a, uint64_t applied, uint64_t now_ms, uint64_t *stale_ms);
 bool __wrap_age_tell(const struct age *a, uint64_t applied, uint64_t now_ms, uint64_t *stale_ms);
 void __real_replica_drain(struct replica *r, uint64_t now_ms);
@@ -74,6 +77,16 @@ bool __wrap_replica_wants_round(const struct replica *r, bool rested)
 void __wrap_promise_make(struct router_call *call, struct replica *replica, enum consistency given)
 {
     __real_promise_make(call, replica, broken("reads") ? READ_STALE : given);
+}
+
+void __wrap_replica_round_begin(struct replica *r, uint64_t now_ms, uint64_t round)
+{
+    __real_replica_round_begin(r, now_ms, round);
+    if (broken("quorum")) {
+        struct round_answer own = replica_confirms(r, now_ms, &r->question);
+        r->round_yes = UINT32_MAX;
+        replica_round_answer(r, now_ms, round, &own);
+    }
 }
 
 /* Not replica_bound(): its own file calls that, too. */

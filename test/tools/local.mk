@@ -37,7 +37,8 @@ check_PROGRAMS += dkvd-broken
 dkvd_broken_SOURCES = $(dkvd_SOURCES) test/tools/broken.c
 dkvd_broken_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=replica_wants_round -Wl,--wrap=replica_drain -Wl,--wrap=promise_make \
 	-Wl,--wrap=node_disk_admit -Wl,--wrap=fdatasync -Wl,--wrap=fsync -Wl,--wrap=state_next_expiry -Wl,--wrap=watch_route \
-	-Wl,--wrap=batch_decode -Wl,--wrap=batch_find -Wl,--wrap=batch_has_body -Wl,--wrap=age_tell
+	-Wl,--wrap=batch_decode -Wl,--wrap=batch_find -Wl,--wrap=batch_has_body -Wl,--wrap=age_tell \
+	-Wl,--wrap=replica_round_begin
 dkvd_broken_LDADD = $(dkvd_LDADD)
 
 # everycall is compiled by test/integration/libdkv.sh, against the installed library.
