@@ -58,6 +58,20 @@ START_TEST(a_second_change_that_is_cut_leaves_the_first_one_valid) /* G2, B3 */
 }
 END_TEST
 
+START_TEST(a_change_that_takes_the_place_of_another_does_not_confirm_it) /* G2 goes no further */
+{
+    struct bench b;
+    bench_start(&b, 2, 1, "1V2V3V", 0);
+    struct entry rivals[] = {change(2, "1V2V3V4s"), change(3, "1V2V3V5s"), command(4)};
+    for (size_t i = 0; i < 3; i++) {
+        receive(&b, i == 1 ? 3 : 1, rivals[i].term, append(1, 1, 1, &rivals[i], 1));
+        core_stored(b.core, b.now, 2);
+    }
+    ck_assert_uint_eq(members_now(&b), 3);
+    bench_end(&b);
+}
+END_TEST
+
 static bool leader_has_no_entry_of_its_term(uint32_t guards_off)
 {
     struct bench b;
@@ -127,7 +141,8 @@ START_TEST(a_rejection_older_than_an_acknowledgement_changes_nothing) /* G5, B5 
 }
 END_TEST
 
-START_TEST(a_rejection_of_a_later_term_deposes_the_leader_whatever_it_rejects) /* G5 goes no further */
+/* In its own term each would be dropped: G5 and G16 go no further. */
+START_TEST(a_later_term_deposes_the_leader_whatever_is_said_in_it)
 {
     struct bench b;
     struct core_status status;
@@ -136,8 +151,12 @@ START_TEST(a_rejection_of_a_later_term_deposes_the_leader_whatever_it_rejects) /
     ck_assert_int_eq(submit(&b, 9), DKV_OK);
     uint64_t match = b.log.last;
     answer(&b, 2, 0, match);
-    receive(&b, 2, term_now(&b) + 1,
-            (struct message){.kind = MESSAGE_APPEND_RESULT, .append_result = {.rejected = match}});
+    const struct message said[] = {
+        {.kind = MESSAGE_APPEND_RESULT, .append_result = {.rejected = match}},
+        {.kind = MESSAGE_APPEND_RESULT, .append_result = {.last_index = match + 1}},
+        append(1, 1, 1, NULL, 0),
+    };
+    receive(&b, 2, term_now(&b) + 1, said[_i]);
     core_status(b.core, &status);
     ck_assert_int_ne(status.state, CORE_LEADER);
     bench_end(&b);
@@ -418,7 +437,10 @@ static bool conflict_takes_a_round_trip_per_entry(uint32_t guards_off)
     ck_assert_uint_eq(m->append_result.rejected, 101);
     bool bug = m->append_result.last_index != 51; /* where term 2 ends */
     receive(&b, 3, 4, append(51, 1, 1, NULL, 0));
-    bug = bug || last_to(&b, 3)->append_result.last_index != 1; /* never below the commit index */
+    bug = bug || last_to(&b, 3)->append_result.last_index != 1;
+    receive(&b, 3, 4, append(20, 2, 20, NULL, 0));
+    receive(&b, 3, 4, append(51, 4, 20, NULL, 0));
+    bug = bug || last_to(&b, 3)->append_result.last_index != 20; /* never below the commit index */
     bench_end(&b);
     return bug;
 }
@@ -466,6 +488,8 @@ START_TEST(what_no_correct_replica_sends_is_dropped_and_counted)
         {.group = 2, .from = 1, .to = 2, .term = 2, .kind = MESSAGE_VOTE, .vote = {.candidate = 1}},
         {.group = 1, .from = 1, .to = 3, .term = 2, .kind = MESSAGE_VOTE, .vote = {.candidate = 1}},
         {.group = 1, .from = 2, .to = 2, .term = 2, .kind = MESSAGE_VOTE, .vote = {.candidate = 2}},
+        {.group = 1, .from = 0, .to = 2, .term = 2, .kind = MESSAGE_VOTE, .vote = {.candidate = 0}},
+        {.group = 1, .from = 1, .to = 2, .term = 0, .kind = MESSAGE_VOTE, .vote = {.candidate = 1}},
         {.group = 1, .from = 9, .to = 2, .term = 2, .kind = MESSAGE_APPEND_RESULT},
         {.group = 1, .from = 9, .to = 2, .term = 2, .kind = MESSAGE_VOTE_RESULT},
         {.group = 1, .from = 1, .to = 2, .term = UINT64_MAX, .kind = MESSAGE_VOTE, .vote = {.candidate = 1}},
@@ -571,7 +595,11 @@ START_TEST(one_voter_alone_grows_by_way_of_a_standby)
     struct bench b;
     bench_start(&b, 1, 1, "1V", 0);
     core_stored(b.core, b.now, b.log.last);
+    struct members no_voter = bench_members("1s");
+    struct members no_id = bench_members("1V0s");
     struct members standby = bench_members("1V2s");
+    ck_assert_int_eq(core_change(b.core, b.now, &no_voter), DKV_BAD_REQUEST);
+    ck_assert_int_eq(core_change(b.core, b.now, &no_id), DKV_BAD_REQUEST);
     ck_assert_int_eq(core_change(b.core, b.now, &standby), DKV_OK);
     core_stored(b.core, b.now, b.log.last);
     ck_assert_uint_eq(core_commit(b.core), b.log.last);
@@ -586,9 +614,10 @@ static TCase *guards_case(void)
     tcase_add_loop_test(t, leaders_at_rest_show_themselves_half_as_often_and_all_at_once, 0, 4);
     tcase_add_test(t, a_change_that_is_cut_is_forgotten_wherever_it_stood_in_its_message);
     tcase_add_test(t, a_second_change_that_is_cut_leaves_the_first_one_valid);
+    tcase_add_test(t, a_change_that_takes_the_place_of_another_does_not_confirm_it);
     tcase_add_test(t, a_new_leader_has_an_entry_of_its_term_and_no_change_before_it_is_committed);
     tcase_add_test(t, a_rejection_older_than_an_acknowledgement_changes_nothing);
-    tcase_add_test(t, a_rejection_of_a_later_term_deposes_the_leader_whatever_it_rejects);
+    tcase_add_loop_test(t, a_later_term_deposes_the_leader_whatever_is_said_in_it, 0, 3);
     tcase_add_test(t, a_follower_takes_no_notice_of_vote_results);
     tcase_add_test(t, a_denied_pre_vote_tells_the_candidate_the_higher_term);
     tcase_add_test(t, a_standby_votes_when_it_is_asked);

@@ -517,6 +517,23 @@ START_TEST(a_pre_vote_counts_for_its_own_term_alone) /* B25 */
 }
 END_TEST
 
+START_TEST(a_pre_vote_that_nobody_was_asked_for_is_dropped)
+{
+    struct bench b;
+    struct core_status status;
+    follow(&b, "1V2V3V", 0);
+    tick_at_deadline(&b);
+    hear(&b, 3, 3, pre_vote_granted); /* for a later term */
+    hear(&b, 9, 2, pre_vote_granted); /* of a stranger */
+    core_status(b.core, &status);
+    ck_assert_uint_eq(status.dropped, 2);
+    ck_assert_uint_eq(status.term, 1);
+    hear_3(&b, pre_vote_granted);
+    ck_assert_uint_eq(term_now(&b), 2);
+    bench_end(&b);
+}
+END_TEST
+
 START_TEST(a_new_leader_is_not_disturbed)
 {
     struct bench b;
@@ -639,6 +656,7 @@ Suite *core_early_suite(void)
     tcase_add_test(t, the_way_of_the_first_answer_is_waited_for_too);
     tcase_add_loop_test(t, of_two_that_stand_at_once_the_worse_one_defers_for_a_while, 0, 2);
     tcase_add_test(t, a_pre_vote_counts_for_its_own_term_alone);
+    tcase_add_test(t, a_pre_vote_that_nobody_was_asked_for_is_dropped);
     tcase_add_test(t, a_new_leader_is_not_disturbed);
     tcase_add_test(t, a_death_is_forgotten_under_the_next_leader_whose_heir_has_the_whole_timeout);
     tcase_add_test(t, a_leader_that_is_heard_again_is_not_dead);

@@ -349,6 +349,21 @@ START_TEST(a_snapshot_of_what_is_there_already_is_answered_and_not_installed)
 }
 END_TEST
 
+START_TEST(a_snapshot_is_not_wanted_if_the_log_has_its_last_entry_though_uncommitted)
+{
+    struct bench b;
+    struct entry more = command(2);
+    follow_to_five(&b, 0);
+    receive(&b, 1, 2, append(5, 2, 5, &more, 1));
+    for (uint64_t term = 2; term <= 3; term++) {
+        struct message m = offer(6, term, 1, "1V2V3V");
+        m.term = 3;
+        ck_assert(core_wants_snapshot(b.core, &m) == (term == 3));
+    }
+    bench_end(&b);
+}
+END_TEST
+
 START_TEST(a_snapshot_of_an_old_term_is_rejected_with_the_current_one) /* G16 */
 {
     struct bench b;
@@ -377,6 +392,8 @@ START_TEST(a_snapshot_that_no_leader_offers_is_dropped)
         struct bench b;
         follow_to_five(&b, 0);
         b.sent_n = 0;
+        cases[i].term = 2;
+        ck_assert_msg(!core_wants_snapshot(b.core, &cases[i]), "case %zu", i);
         receive(&b, 1, 2, cases[i]);
         ck_assert_msg(status_of(&b).dropped == 1 && b.installs == 0 && b.sent_n == 0, "case %zu", i);
         bench_end(&b);
@@ -720,6 +737,7 @@ Suite *core_snapshot_suite(void)
     tcase_add_test(t, a_snapshot_has_the_configuration_in_force_at_its_end);
     tcase_add_test(t, nothing_is_acknowledged_before_an_installed_snapshot_is_durable);
     tcase_add_test(t, a_snapshot_of_what_is_there_already_is_answered_and_not_installed);
+    tcase_add_test(t, a_snapshot_is_not_wanted_if_the_log_has_its_last_entry_though_uncommitted);
     tcase_add_test(t, a_snapshot_of_an_old_term_is_rejected_with_the_current_one);
     tcase_add_test(t, a_snapshot_that_no_leader_offers_is_dropped);
     tcase_add_test(t, a_leader_drops_a_snapshot_of_its_own_term);

@@ -261,6 +261,19 @@ START_TEST(a_last_file_with_the_header_of_an_older_segment_was_being_made)
 }
 END_TEST
 
+START_TEST(the_segment_of_another_owner_is_not_removed_however_old_it_is)
+{
+    put_segment(5, 4, 5);
+    rig.config.incarnation[0]++;
+    put_segment(2, 1, 2);
+    rig.config.incarnation[0]--;
+    memdisk_rename(rig.disk, rig_segment(2), "x");
+    memdisk_rename(rig.disk, "x", rig_segment(6));
+    ck_assert_int_eq(rig_open(&rig), DKV_LOCKED);
+    ck_assert_ptr_nonnull(memdisk_get(rig.disk, rig_segment(6)).data);
+}
+END_TEST
+
 /* Else it would be removed, and the node would start without what it has promised. */
 START_TEST(a_last_file_without_a_header_that_was_in_use_is_not_taken_for_half_made)
 {
@@ -300,6 +313,7 @@ Suite *crafted_suite(void)
     tcase_add_test(t, a_journal_may_begin_where_a_floor_says_and_nowhere_else);
     tcase_add_test(t, a_batch_with_a_flag_of_later_stops_the_start);
     tcase_add_test(t, a_last_file_with_the_header_of_an_older_segment_was_being_made);
+    tcase_add_test(t, the_segment_of_another_owner_is_not_removed_however_old_it_is);
     tcase_add_loop_test(t, a_last_file_without_a_header_that_was_in_use_is_not_taken_for_half_made, 0, 3);
     tcase_add_test(t, who_only_reads_leaves_a_half_made_segment_and_finds_no_journal_in_it);
     suite_add_tcase(s, t);

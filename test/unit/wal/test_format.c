@@ -65,7 +65,23 @@ START_TEST(a_segment_header_returns_as_it_went_and_no_flip_passes)
         ck_assert(!segment_decode(buf_slice(&b), &back));
         b.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
     }
+    b.data[0]++; /* another kind of file, with the right checksum */
+    buf_patch_u32(&b, b.len - 4, crc32c(slice_of(b.data, b.len - 4)));
+    ck_assert(!segment_decode(buf_slice(&b), &back));
     buf_fini(&b);
+}
+END_TEST
+
+START_TEST(owners_differ_in_cluster_node_or_incarnation)
+{
+    const struct segment_owner owners[] = {{.cluster = 1, .node = 2, .incarnation = "three"},
+                                           {.cluster = 9, .node = 2, .incarnation = "three"},
+                                           {.cluster = 1, .node = 9, .incarnation = "three"},
+                                           {.cluster = 1, .node = 2, .incarnation = "nine"}};
+    for (size_t i = 0; i < sizeof owners / sizeof owners[0]; i++) {
+        ck_assert(segment_owner_eq(&owners[0], &owners[i]) == (i == 0));
+        ck_assert((segment_seed(&owners[0]) == segment_seed(&owners[i])) == (i == 0));
+    }
 }
 END_TEST
 
@@ -88,6 +104,8 @@ START_TEST(a_batch_is_of_one_owner_and_one_segment_and_no_flip_passes)
     ck_assert(!batch_decode(buf_slice(&b), segment_seed(&owner), 6, &back));
     ck_assert(!batch_decode(buf_slice(&b), segment_seed(&other), 5, &back));
     ck_assert(!batch_decode(slice_of(b.data, b.len - 1), segment_seed(&owner), 5, &back));
+    ck_assert(batch_resembles(buf_slice(&b), 5));
+    ck_assert(!batch_resembles(buf_slice(&b), 6));
     for (size_t bit = 0; bit < 8 * b.len; bit++) {
         b.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
         bool head = batch_decode(buf_slice(&b), segment_seed(&owner), 5, &back);
@@ -319,6 +337,7 @@ Suite *format_suite(void)
     TCase *t = tcase_create("format");
     tcase_add_test(t, only_names_of_segments_are_names_of_segments);
     tcase_add_test(t, a_segment_header_returns_as_it_went_and_no_flip_passes);
+    tcase_add_test(t, owners_differ_in_cluster_node_or_incarnation);
     tcase_add_test(t, a_batch_is_of_one_owner_and_one_segment_and_no_flip_passes);
     tcase_add_test(t, the_numbers_of_a_batch_have_64_bits);
     tcase_add_test(t, a_batch_header_that_cannot_be_is_none_though_its_checksum_is_right);
