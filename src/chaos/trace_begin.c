@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-#define TRACE_GIVE_UP_MS 100u /* a reader: while it waits for one shard it sees nothing of the others */
+#define TRACE_GIVE_UP_MS 100u /* a reader's timeout: while it waits it sees nothing of other shards */
 
 /* family: k for most operations, n for numbers, e for those that expire. */
 static void trace_key(struct tracer *t, char family, struct buf *key)

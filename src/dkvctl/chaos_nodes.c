@@ -372,8 +372,8 @@ void chaos_nodes_turn(struct chaos_nodes *n, const struct fault *f, uint64_t sin
     if (f != NULL && f->kind == FAULT_FLAPPING) {
         nodes_part(n, f, since_ms / FAULT_FLAP_MS % 2 == 0);
     }
-    if (f != NULL && f->kind == FAULT_SUSPEND && since_ms + FAULT_ALONE_MS >= f->for_ms) {
-        nodes_signal(n, f, SIGCONT);
+    if (f != NULL && f->kind == FAULT_SUSPEND && since_ms + FAULT_ALONE_MS >= f->for_ms && n->lost.len == 0) {
+        nodes_signal(n, f, SIGCONT); /* in every turn: to one that runs it is nothing */
     }
 }
 

@@ -46,7 +46,8 @@ sed -nE 's|.*"op":"get","key":"pulse/.*"call":([0-9]+),"return":([0-9]+),"outcom
 without reads 9 'violation: ' "${cuts[@]}" --seconds 10 --out "$DIR/reads"
 [[ $ERR == *"once more: dkvctl chaos replay --out $DIR/reads 943"* ]] || fail "it does not say how to repeat it: $ERR"
 # This one suspends each node once, for four seconds.
-without quorum 9 'cannot be ordered' "$BIN/dkvctl" chaos run --seed 1452 --faults suspend --seconds 16 --clients 1 --out "$DIR/quorum"
+without quorum 9 'cannot be ordered' "$BIN/dkvctl" chaos run --seed 1452 --faults suspend --seconds 16 --clients 1 \
+    --out "$DIR/quorum"
 without acks 9 'violation: ' "$chaos/kill-leader" 2
 without journal 1 'has flipped' "$chaos/bit-flip" 100
 code=0

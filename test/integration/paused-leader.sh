@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A leader that was paused while its successor wrote never returns the old value, not even to a get sent in between. What the others
-# send it is held back until it has woken up: else it would hear of its successor before it looks at a get.
+# A leader that was paused while its successor wrote never returns the old value, not even to a get sent in between. But for
+# the last round what the others send it is held back: else it mostly hears of its successor before it looks at a get.
 source "$(dirname "$0")/../lib/cluster.sh"
 source "$(dirname "$0")/../lib/relay.sh"
 cluster_init "$@"
@@ -34,7 +34,7 @@ for round in 1 2 3; do
     old=$(leader_of "$key")
     rm -f "$DIR"/answer.*
     node_signal STOP "$old"
-    relay_tell "$old" in stall
+    ((round == 3)) || relay_tell "$old" in stall
     begin=$(now_ms)
     wait_until 20 "a write through the successor of $old" quiet ctl_but "$old" -t 1s put "$key" "new-$round"
     took=$(($(now_ms) - begin))
@@ -46,8 +46,8 @@ for round in 1 2 3; do
     for i in {9..16}; do
         ask "$old" "$DIR/answer.$i"
     done
-    expect 0 ctl_at "$old" get -c stale "$key"
-    [[ $OUT != "new-$round" ]] || fail "$old has heard of its successor"
+    expect 0 ctl_at "$old" get -c stale "$key" # it has read the gets before this one
+    [[ $round == 3 || $OUT != "new-$round" ]] || fail "$old has heard of its successor"
     relay_tell "$old" in heal
     wait_until 15 "16 answers of $old" answers_are_there
     new=$(grep -alF "new-$round" "$DIR"/answer.* | wc -l) || true
