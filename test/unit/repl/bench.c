@@ -122,10 +122,16 @@ void bench_end(struct bench *b)
     entrylog_fini(&b->log);
 }
 
-void receive(struct bench *b, uint64_t from, uint64_t term, struct message m)
+struct core_status status_of(const struct bench *b)
 {
     struct core_status status;
     core_status(b->core, &status);
+    return status;
+}
+
+void receive(struct bench *b, uint64_t from, uint64_t term, struct message m)
+{
+    struct core_status status = status_of(b);
     m.group = 1;
     m.from = from;
     m.to = from == 2 ? 1 : 2;
@@ -147,18 +153,14 @@ struct message append(uint64_t prev_index, uint64_t prev_term, uint64_t commit, 
 
 void answer(struct bench *b, uint64_t from, uint64_t rejected, uint64_t last)
 {
-    struct core_status status;
-    core_status(b->core, &status);
-    receive(b, from, status.term,
+    receive(b, from, status_of(b).term,
             (struct message){.kind = MESSAGE_APPEND_RESULT,
                              .append_result = {.rejected = rejected, .last_index = last}});
 }
 
 static void grant(struct bench *b, uint64_t from, bool pre_vote)
 {
-    struct core_status status;
-    core_status(b->core, &status);
-    receive(b, from, status.term + pre_vote,
+    receive(b, from, status_of(b).term + pre_vote,
             (struct message){.kind = MESSAGE_VOTE_RESULT,
                              .vote_result = {.granted = true, .pre_vote = pre_vote}});
 }
@@ -169,9 +171,7 @@ void lead(struct bench *b)
     core_tick(b->core, b->now);
     grant(b, 2, true);
     grant(b, 2, false);
-    struct core_status status;
-    core_status(b->core, &status);
-    ck_assert_int_eq(status.state, CORE_LEADER);
+    ck_assert_int_eq(status_of(b).state, CORE_LEADER);
 }
 
 dkv_err submit(struct bench *b, size_t n)
@@ -198,9 +198,7 @@ size_t members_now(const struct bench *b)
 
 uint64_t term_now(const struct bench *b)
 {
-    struct core_status status;
-    core_status(b->core, &status);
-    return status.term;
+    return status_of(b).term;
 }
 
 const struct message *last_to(const struct bench *b, uint64_t to)

@@ -36,6 +36,8 @@ void bench_start(struct bench *b, uint64_t self, uint64_t term, const char *memb
 
 void bench_end(struct bench *b);
 
+struct core_status status_of(const struct bench *b);
+
 void receive(struct bench *b, uint64_t from, uint64_t term, struct message m);
 
 /* Prev is given as index and term. */

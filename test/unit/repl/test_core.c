@@ -145,7 +145,6 @@ END_TEST
 START_TEST(a_later_term_deposes_the_leader_whatever_is_said_in_it)
 {
     struct bench b;
-    struct core_status status;
     bench_start(&b, 1, 1, "1V2V3V", 0);
     lead(&b);
     ck_assert_int_eq(submit(&b, 9), DKV_OK);
@@ -157,8 +156,7 @@ START_TEST(a_later_term_deposes_the_leader_whatever_is_said_in_it)
         append(1, 1, 1, NULL, 0),
     };
     receive(&b, 2, term_now(&b) + 1, said[_i]);
-    core_status(b.core, &status);
-    ck_assert_int_ne(status.state, CORE_LEADER);
+    ck_assert_int_ne(status_of(&b).state, CORE_LEADER);
     bench_end(&b);
 }
 END_TEST
@@ -265,15 +263,14 @@ END_TEST
 static bool storing_follower_names_a_silent_leader(uint32_t guards_off)
 {
     struct bench b;
-    struct core_status status;
     struct entry never_stored = command(2);
     bench_start(&b, 2, 1, "1V2V3V", guards_off);
     receive(&b, 3, 2, append(1, 1, 1, &never_stored, 1));
     tick_after(&b, 2 * ELECTION_MS - 1);
-    core_status(b.core, &status);
+    struct core_status status = status_of(&b);
     ck_assert_uint_eq(status.leader, 3);
     tick_after(&b, 1);
-    core_status(b.core, &status);
+    status = status_of(&b);
     bench_end(&b);
     return status.leader != 0;
 }
@@ -513,8 +510,7 @@ START_TEST(what_no_correct_replica_sends_is_dropped_and_counted)
             m.term = 2;
         }
         core_receive(b.core, b.now, &m);
-        struct core_status status;
-        core_status(b.core, &status);
+        struct core_status status = status_of(&b);
         ck_assert_msg(status.dropped == 1 && status.term == 1 && b.log.last == 1 && b.sent_n == 0, "case %zu",
                       i);
         bench_end(&b);
@@ -528,8 +524,7 @@ START_TEST(a_second_leader_of_the_same_term_is_not_believed)
     bench_start(&b, 1, 1, "1V2V3V", 0);
     lead(&b);
     receive(&b, 2, term_now(&b), append(1, 1, 1, NULL, 0));
-    struct core_status status;
-    core_status(b.core, &status);
+    struct core_status status = status_of(&b);
     ck_assert_int_eq(status.state, CORE_LEADER);
     ck_assert_uint_eq(status.dropped, 1);
     bench_end(&b);

@@ -20,9 +20,7 @@ static void follow(struct bench *b, const char *members, uint32_t guards_off)
 
 static uint64_t leader_now(const struct bench *b)
 {
-    struct core_status status;
-    core_status(b->core, &status);
-    return status.leader;
+    return status_of(b).leader;
 }
 
 static void tick_at_deadline(struct bench *b)
@@ -520,12 +518,11 @@ END_TEST
 START_TEST(a_pre_vote_that_nobody_was_asked_for_is_dropped)
 {
     struct bench b;
-    struct core_status status;
     follow(&b, "1V2V3V", 0);
     tick_at_deadline(&b);
     hear(&b, 3, 3, pre_vote_granted); /* for a later term */
     hear(&b, 9, 2, pre_vote_granted); /* of a stranger */
-    core_status(b.core, &status);
+    struct core_status status = status_of(&b);
     ck_assert_uint_eq(status.dropped, 2);
     ck_assert_uint_eq(status.term, 1);
     hear_3(&b, pre_vote_granted);

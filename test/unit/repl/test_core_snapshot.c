@@ -5,13 +5,6 @@
 #include <raft.h>
 #include <stdlib.h>
 
-static struct core_status status_of(const struct bench *b)
-{
-    struct core_status status;
-    core_status(b->core, &status);
-    return status;
-}
-
 /* An offer of a snapshot; the configuration's bytes live in a few static buffers used in turn. */
 static struct message offer(uint64_t index, uint64_t term, uint64_t conf_index, const char *members)
 {
