@@ -43,8 +43,16 @@ struct stream {
     const struct stream_ops *ops;
     const struct stream_events *events; /* set by the owner */
     void *owner;                        /* set by the owner */
-    size_t unsent; /* bytes written and not yet taken by the kernel; kept by the backend */
-    char peer[64]; /* the other end's address, for logs */
+    size_t unsent;      /* bytes written and not yet taken by the kernel; kept by the backend */
+    char peer[64];      /* the other end's address, for logs */
+    const char *broken; /* at on_close: what the system said of a read or write, for logs; static, or NULL */
+};
+
+/* What came of the wish for a stream to some address. */
+struct dial_result {
+    struct stream *stream; /* taken by whoever is told; NULL: there is none, and then: */
+    bool refused;          /* the host says that nobody listens there; all else tells nothing of who should */
+    const char *reason;    /* a few words for the log; static */
 };
 
 #endif

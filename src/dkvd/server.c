@@ -90,10 +90,10 @@ struct dialing {
     uint32_t node;
 };
 
-static void server_on_dialed(void *ctx, struct stream *stream, bool refused)
+static void server_on_dialed(void *ctx, struct dial_result result)
 {
     struct dialing *d = ctx;
-    node_dialed(d->server->node, d->node, stream, refused); /* also while closing: the node waits for it */
+    node_dialed(d->server->node, d->node, result); /* also while closing: the node waits for it */
     mem_free(d);
 }
 

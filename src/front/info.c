@@ -126,6 +126,7 @@ static void info_voting(const struct router *r, struct buf *reason)
     struct node *n = router_node(r);
     if (!node_is_voting(n)) {
         buf_put_text(reason, "waiting for the other nodes before it may vote");
+        explain_missing(n, NULL, reason);
     }
 }
 

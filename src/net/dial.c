@@ -3,15 +3,14 @@
  * The happy path: a numeric address is used as it is, a name goes to the pool (lookup_on_done); each address
  * is tried in turn (dial_next); the first that connects is handed over (dial_on_connect).
  *
- * What can go wrong: no such name, no address answers, no memory: the callback gets NULL, and whether every
- * address refused. net_stop(): the callback gets NULL, and a lookup goes on without its dial. The callback
- * always fires from the loop: a failure within net_dial() itself is left to the timer.
+ * What can go wrong: no such name, no address answers, no memory: the callback gets no stream, why, and
+ * whether every address refused. net_stop(): it gets none either, and a lookup goes on without its dial. The
+ * callback always fires from the loop: a failure within net_dial() itself is left to the timer.
  *
  * The time limit is for each address, or one that is silent would hide those behind it for good. A lookup has
  * the resolver's own limits: nothing can stop a thread that waits for a name server. */
 #include "net/net_internal.h"
 
-#include "base/log.h"
 #include "base/mem.h"
 
 #include <netdb.h>
@@ -19,8 +18,7 @@
 
 struct lookup {
     struct net_thing thing; /* first */
-    struct address of;
-    struct net_dial *dial; /* NULL: it was stopped */
+    struct net_dial *dial;  /* NULL: it was stopped */
     uv_getaddrinfo_t req;
 };
 
@@ -36,15 +34,14 @@ struct net_dial {
     struct addrinfo *found;      /* of a name; NULL: numeric, or not found yet */
     const struct addrinfo *next; /* to try */
     struct sockaddr_storage numeric;
-    bool refused; /* an address did, */
-    bool failed;  /* and one failed in another way */
+    int error; /* of libuv: the weightiest so far, see dial_weight(); 0: none */
 };
 
 static void dial_on_timer_closed(uv_handle_t *handle)
 {
     struct net_dial *d = handle->data;
     if (d->cb != NULL) { /* net_stop() */
-        d->cb(d->ctx, NULL, false);
+        d->cb(d->ctx, (struct dial_result){.reason = uv_strerror(UV_ECANCELED)});
         d->cb = NULL;
     }
     uv_freeaddrinfo(d->found);
@@ -68,13 +65,43 @@ static void dial_stop(struct net_thing *thing)
     }
 }
 
+/* An address to which this host has no way at all (IPv6, mostly) says nothing about the others, and one that
+ * refuses nothing about one that failed in another way. */
+static int dial_weight(int error)
+{
+    switch (error) {
+    case 0:
+        return 0;
+    case UV_ENETUNREACH:
+    case UV_EADDRNOTAVAIL:
+    case UV_EAFNOSUPPORT:
+        return 1;
+    case UV_ECONNREFUSED:
+        return 2;
+    default:
+        return 3;
+    }
+}
+
+/* An attempt, or the lookup, ended without a connection. */
+static void dial_note(struct net_dial *d, int error)
+{
+    if (dial_weight(error) > dial_weight(d->error)) {
+        d->error = error;
+    }
+}
+
 static void dial_finish(struct net_dial *d, struct stream *s)
 {
     net_dial_cb cb = d->cb;
+    struct dial_result result = {.stream = s};
+    if (s == NULL) {
+        result.refused = d->error == UV_ECONNREFUSED;
+        result.reason = uv_strerror(d->error);
+    }
     d->cb = NULL;
-    bool refused = s == NULL && d->refused && !d->failed && d->tcp == NULL;
     dial_stop(&d->thing);
-    cb(d->ctx, s, refused);
+    cb(d->ctx, result);
 }
 
 static void dial_next(struct net_dial *d);
@@ -82,23 +109,14 @@ static void dial_next(struct net_dial *d);
 static void dial_on_timeout(uv_timer_t *timer)
 {
     struct net_dial *d = timer->data;
-    if (d->tcp == NULL || d->next == NULL) {
+    if (d->tcp == NULL) {
         dial_finish(d, NULL);
         return;
     }
-    d->failed = true;
+    dial_note(d, UV_ETIMEDOUT);
     tcp_close(d->tcp, DKV_CANCELED);
     d->tcp = NULL;
     dial_next(d);
-}
-
-/* An attempt ended without a connection. An address to which this host has no way at all (IPv6, mostly) says
- * nothing about the others. */
-static void dial_note(struct net_dial *d, int rc)
-{
-    bool no_way = rc == UV_ENETUNREACH || rc == UV_EADDRNOTAVAIL || rc == UV_EAFNOSUPPORT;
-    d->refused = d->refused || rc == UV_ECONNREFUSED;
-    d->failed = d->failed || (rc != UV_ECONNREFUSED && !no_way);
 }
 
 /* Two ends of one socket: the kernel may give a caller on this host the very port it calls, if nobody
@@ -121,19 +139,17 @@ static void dial_on_connect(uv_connect_t *req, int status)
     }
     struct net_dial *d = req->data;
     struct stream *s = NULL;
-    dkv_err err = status < 0 ? net_error(status) : DKV_OK;
-    if (err == DKV_OK && dial_is_self(d->tcp)) {
-        err = DKV_UNAVAILABLE;
+    if (status == 0 && dial_is_self(d->tcp)) {
         status = UV_ECONNREFUSED; /* nobody listens */
-    } else if (err == DKV_OK) {
+    } else if (status == 0) {
         /* When the other end takes nothing the kernel asks again and again, each time after twice the time,
          * so a stall of a minute would go on for up to another one after its end. A new connection has no
          * such memory. */
-        err = tcp_start(d->tcp, LINK_STALL_MS, LINK_PROBE_S, &s);
+        status = tcp_start(d->tcp, LINK_STALL_MS, LINK_PROBE_S, &s);
     }
-    if (err != DKV_OK) {
+    if (status < 0) {
         dial_note(d, status);
-        tcp_close(d->tcp, err);
+        tcp_close(d->tcp, net_error(status));
         d->tcp = NULL;
         dial_next(d);
         return;
@@ -146,6 +162,7 @@ static dkv_err dial_try(struct net_dial *d, const struct sockaddr *to)
 {
     d->tcp = tcp_new(d->net);
     if (d->tcp == NULL) {
+        dial_note(d, UV_ENOMEM);
         return DKV_NO_MEMORY;
     }
     int rc = tcp_connect(d->tcp, to, dial_on_connect, d);
@@ -176,14 +193,12 @@ static void lookup_on_done(uv_getaddrinfo_t *req, int status, struct addrinfo *f
 {
     struct lookup *l = CONTAINER(req, struct lookup, req);
     struct net_dial *d = l->dial;
-    if (status < 0) {
-        log_debug("event=lookup_failed host=%s reason=\"%s\"", l->of.host, uv_strerror(status));
-    }
     net_thing_gone(&l->thing);
     if (d == NULL) {
         uv_freeaddrinfo(found);
         return;
     }
+    dial_note(d, status);
     d->lookup = NULL;
     d->found = found;
     d->next = found;
@@ -202,6 +217,7 @@ static dkv_err lookup_new(struct net_dial *d, const struct address *of)
     struct net *n = d->net;
     struct lookup *l = mem_zalloc(1, sizeof *l);
     if (l == NULL) {
+        dial_note(d, UV_ENOMEM);
         return DKV_NO_MEMORY;
     }
     char port[8];
@@ -209,10 +225,10 @@ static dkv_err lookup_new(struct net_dial *d, const struct address *of)
     struct addrinfo want = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     int rc = uv_getaddrinfo(&n->loop, &l->req, lookup_on_done, of->host, port, &want);
     if (rc < 0) {
+        dial_note(d, rc);
         mem_free(l);
         return net_error(rc);
     }
-    l->of = *of;
     net_thing_init(n, &l->thing, lookup_stop, true);
     l->dial = d;
     d->lookup = l;

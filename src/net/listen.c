@@ -67,7 +67,7 @@ static void listener_hand_over(struct net_listener *l, int fd)
     if (err != DKV_OK) {
         close(fd);
     } else {
-        err = tcp_start(t, CONN_WRITE_STALL_MS, CONN_PROBE_S, &s);
+        err = net_error(tcp_start(t, CONN_WRITE_STALL_MS, CONN_PROBE_S, &s));
     }
     if (err != DKV_OK) {
         tcp_close(t, err); /* a caller that has gone already */

@@ -81,12 +81,11 @@ bool net_web_is_idle(const struct net_web *w);
  * if none is there) and free it. Before net_stop(). */
 void net_web_close(struct net_web *w, void (*cb)(void *ctx), void *ctx);
 
-/* Connect; the callback fires once: a stream, taken by the callee, or NULL. Then refused says that the host
- * answered, at each of its addresses to which there is a route, that nobody listens there; all else (no such
- * name, no route at all, no answer) tells nothing about who should. Each address of a name has timeout_ms;
- * names are resolved off the loop, in whatever time that takes. The stream breaks when the other end takes
- * none of what is sent for LINK_STALL_MS. DKV_NO_MEMORY: the callback never fires. */
-typedef void (*net_dial_cb)(void *ctx, struct stream *s, bool refused);
+/* Connect; the callback fires once. A name counts as refused if all of its addresses to which there is a
+ * route refuse. Each address has timeout_ms; names are resolved off the loop, in whatever time that takes.
+ * The stream breaks when the other end takes none of what is sent for LINK_STALL_MS. DKV_NO_MEMORY: the
+ * callback never fires. */
+typedef void (*net_dial_cb)(void *ctx, struct dial_result result);
 dkv_err net_dial(struct net *n, const struct address *to, uint64_t timeout_ms, net_dial_cb cb,
                  void *ctx) MUST_CHECK;
 

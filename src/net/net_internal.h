@@ -107,8 +107,8 @@ void tcp_limit_stall(int fd, unsigned stall_ms);
 
 /* The handle is connected: give it its options and name and begin to read. stall_ms is as above; after
  * probe_s of silence the kernel sends something itself. The stream is ready to be handed over to an owner,
- * within this same callback of the loop. */
-dkv_err tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream **out) MUST_CHECK;
+ * within this same callback of the loop. 0, or an error of libuv. */
+int tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream **out) MUST_CHECK;
 void tcp_close(struct tcp *t, dkv_err err);
 
 /* "host:port", or "[v6]:port". */

@@ -100,6 +100,15 @@ void tcp_close(struct tcp *t, dkv_err err)
     uv_close((uv_handle_t *)&t->handle, tcp_on_closed);
 }
 
+/* A read or a write has failed with that error of libuv. */
+static void tcp_break(struct tcp *t, int error)
+{
+    if (t->state != TCP_STATE_CLOSING) {
+        t->stream.broken = uv_strerror(error);
+        tcp_close(t, net_error(error));
+    }
+}
+
 static void tcp_stop(struct net_thing *thing)
 {
     tcp_close(CONTAINER(thing, struct tcp, thing), DKV_CANCELED);
@@ -193,17 +202,18 @@ static void tcp_on_written(uv_write_t *req, int status)
     buf_fini(&w->data);
     mem_free(w);
     if (status < 0) {
-        tcp_close(t, net_error(status));
+        tcp_break(t, status);
     } else if (t->stream.unsent == 0 && t->state == TCP_STATE_OPEN && t->stream.events->on_drain != NULL) {
         t->stream.events->on_drain(&t->stream);
     }
 }
 
-static dkv_err tcp_write_rest(struct tcp *t, struct buf *data, size_t from)
+/* 0, or an error of libuv. */
+static int tcp_write_rest(struct tcp *t, struct buf *data, size_t from)
 {
     struct tcp_write *w = mem_zalloc(1, sizeof *w);
     if (w == NULL) {
-        return DKV_NO_MEMORY;
+        return UV_ENOMEM;
     }
     w->bytes = data->len - from;
     if (w->bytes < from) { /* or a few unsent bytes would keep much memory that nobody counts */
@@ -215,7 +225,7 @@ static dkv_err tcp_write_rest(struct tcp *t, struct buf *data, size_t from)
     }
     if (!buf_ok(&w->data)) {
         mem_free(w);
-        return DKV_NO_MEMORY;
+        return UV_ENOMEM;
     }
     t->stream.unsent += w->bytes;
     uv_buf_t rest = {.base = (char *)w->data.data + from, .len = w->bytes};
@@ -225,13 +235,14 @@ static dkv_err tcp_write_rest(struct tcp *t, struct buf *data, size_t from)
         buf_fini(&w->data);
         mem_free(w);
     }
-    return net_error(rc);
+    return rc;
 }
 
-static dkv_err tcp_write_some(struct tcp *t, struct buf *data)
+/* The same. */
+static int tcp_write_some(struct tcp *t, struct buf *data)
 {
     if (!buf_ok(data)) {
-        return DKV_NO_MEMORY;
+        return UV_ENOMEM;
     }
     int sent = 0;
     if (t->stream.unsent == 0) {
@@ -242,18 +253,18 @@ static dkv_err tcp_write_some(struct tcp *t, struct buf *data)
         }
     }
     if (sent < 0) {
-        return net_error(sent);
+        return sent;
     }
-    return (size_t)sent == data->len ? DKV_OK : tcp_write_rest(t, data, (size_t)sent);
+    return (size_t)sent == data->len ? 0 : tcp_write_rest(t, data, (size_t)sent);
 }
 
 static void tcp_write(struct stream *s, struct buf *data)
 {
     struct tcp *t = tcp_of(s);
     if (t->state == TCP_STATE_OPEN && (data->len > 0 || !buf_ok(data))) {
-        dkv_err err = tcp_write_some(t, data);
-        if (err != DKV_OK) {
-            tcp_close(t, err);
+        int rc = tcp_write_some(t, data);
+        if (rc < 0) {
+            tcp_break(t, rc);
         }
     }
     buf_reset(data);
@@ -288,8 +299,10 @@ static void tcp_on_read(uv_stream_t *handle, ssize_t n, const uv_buf_t *into)
     struct tcp *t = handle->data;
     if (n == UV_EOF) {
         tcp_on_end(t);
+    } else if (n < 0 && t->state == TCP_STATE_LINGERING) {
+        tcp_close(t, t->err);
     } else if (n < 0) {
-        tcp_close(t, t->state == TCP_STATE_LINGERING ? t->err : net_error((int)n));
+        tcp_break(t, (int)n);
     } else if (n > 0 && t->state == TCP_STATE_OPEN) {
         ensure(t->stream.events != NULL);
         t->stream.events->on_data(&t->stream, slice_of(into->base, (size_t)n));
@@ -386,7 +399,7 @@ void tcp_limit_stall(int fd, unsigned stall_ms)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stall_ms, sizeof stall_ms);
 }
 
-dkv_err tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream **out)
+int tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream **out)
 {
     struct sockaddr_storage peer = {0};
     int len = sizeof peer;
@@ -410,5 +423,5 @@ dkv_err tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct str
         tcp_move(t, TCP_STATE_OPEN);
         *out = &t->stream;
     }
-    return net_error(rc);
+    return rc;
 }

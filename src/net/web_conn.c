@@ -96,7 +96,7 @@ static bool conn_linger(struct conn *c)
         }
         return false;
     }
-    if (tcp_start(t, CONN_WRITE_STALL_MS, CONN_PROBE_S, &s) != DKV_OK) {
+    if (tcp_start(t, CONN_WRITE_STALL_MS, CONN_PROBE_S, &s) < 0) {
         tcp_close(t, DKV_CANCELED);
         return false;
     }

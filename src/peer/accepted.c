@@ -106,7 +106,7 @@ static void accepted_on_close(struct stream *s, dkv_err err)
     }
     ensure(!theirs || from != NULL); /* only a known peer is welcomed */
     if (theirs && from->downs == a->downs && from->state == DIALED_UP) {
-        dialed_close(from, LINK_RETRY_MS);
+        dialed_close(from, LINK_RETRY_MS, peers_explain_close(s, err));
     }
     if (!a->handshake.asked) {
         accepted_free(a);

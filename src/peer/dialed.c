@@ -46,11 +46,12 @@ void dialed_free(struct dialed *d)
     mem_free(d);
 }
 
-void dialed_close(struct dialed *d, uint64_t retry_ms)
+void dialed_close(struct dialed *d, uint64_t retry_ms, const char *reason)
 {
     if (d->state == DIALED_GREETING || d->state == DIALED_UP) {
         dialed_move(d, DIALED_CLOSING);
         d->retry_ms = retry_ms;
+        d->reason = reason;
         d->stream->ops->close(d->stream, false);
     } else if (d->state == DIALED_IDLE) {
         d->at_ms = d->dialed_ms + retry_ms;
@@ -70,14 +71,27 @@ static void dialed_be_idle(struct dialed *d, uint64_t retry_ms)
     d->at_ms = d->dialed_ms + retry_ms;
 }
 
+/* An attempt has ended before the link was up. */
+static void dialed_note_failure(struct dialed *d, const char *reason)
+{
+    uint64_t now_ms = d->peers->now_ms;
+    if (d->warn_ms == 0) {
+        d->warn_ms = now_ms + UNREACHABLE_AFTER_MS;
+    } else if (now_ms >= d->warn_ms) {
+        d->warn_ms = now_ms + UNREACHABLE_EVERY_MS;
+        log_warn("event=unreachable node=%s address=%s reason=\"%s\"", d->name, text_of_address(&d->to).text,
+                 reason);
+    }
+}
+
 static void dialed_on_close(struct stream *s, dkv_err err)
 {
     struct dialed *d = s->owner;
     struct peers *p = d->peers;
-    log_debug("event=link_closed node=%s err=\"%s\"", d->name, err_text(err));
     if (d->state != DIALED_CLOSING) {
         dialed_move(d, DIALED_CLOSING);
         d->retry_ms = LINK_RETRY_MS;
+        d->reason = peers_explain_close(s, err);
     }
     d->stream = NULL;
     buf_fini(&d->input);
@@ -87,8 +101,11 @@ static void dialed_on_close(struct stream *s, dkv_err err)
         d->announced = false;
         d->downs++;
         if (!p->closing) {
+            log_info("event=link node=%s up=0 reason=\"%s\"", d->name, d->reason);
             p->config.on_link(p->config.ctx, d->node, false);
         }
+    } else if (!p->closing) {
+        dialed_note_failure(d, d->reason);
     }
     peers_stream_gone(p);
 }
@@ -96,7 +113,7 @@ static void dialed_on_close(struct stream *s, dkv_err err)
 static void dialed_refuse(struct dialed *d, const char *what)
 {
     peers_note_bad_input(d->peers, d->stream, what);
-    dialed_close(d, REFUSED_RETRY_MS);
+    dialed_close(d, REFUSED_RETRY_MS, what);
 }
 
 /* Is it the node we meant to call? */
@@ -166,6 +183,8 @@ static void dialed_on_welcome(struct dialed *d, const struct frame *f)
         return; /* the owner closed it all */
     }
     d->announced = true;
+    d->warn_ms = 0;
+    log_info("event=link node=%s up=1", d->name);
     p->config.on_link(p->config.ctx, d->node, true);
     if (!p->closing) {
         struct peer_answer answer = {.who = &w.who, .knew = w.knew};
@@ -186,7 +205,7 @@ static void dialed_on_refuse(struct dialed *d, const struct frame *f)
         return;
     }
     p->stats.refused_by++;
-    dialed_close(d, REFUSED_RETRY_MS);
+    dialed_close(d, REFUSED_RETRY_MS, "it refuses this node");
     struct peer_answer answer = {.who = &r.who, .err = r.err, .detail = r.detail};
     p->config.on_answer(p->config.ctx, d->node, &answer);
 }
@@ -218,7 +237,7 @@ static void dialed_on_data(struct stream *s, struct slice bytes)
         err = DKV_TOO_LARGE;
     }
     if (err != DKV_OK && d->state != DIALED_CLOSING) {
-        dialed_refuse(d, err_text(err));
+        dialed_refuse(d, err == DKV_NO_MEMORY ? err_text(err) : "what answers is no peer port of dkv");
     }
 }
 
@@ -238,7 +257,7 @@ static void dialed_say_hello(struct dialed *d)
     if (buf_ok(&body) && buf_ok(&out)) {
         d->stream->ops->write(d->stream, &out);
     } else {
-        dialed_close(d, LINK_RETRY_MS); /* no memory; there may be some later */
+        dialed_close(d, LINK_RETRY_MS, err_text(DKV_NO_MEMORY)); /* there may be some later */
     }
     buf_fini(&body);
     buf_fini(&out);
@@ -255,9 +274,10 @@ void dialed_unheard(struct dialed *d)
     }
 }
 
-void dialed_fail(struct dialed *d, bool refused)
+void dialed_fail(struct dialed *d, bool refused, const char *reason)
 {
     d->dialed_ms = d->peers->now_ms;
+    dialed_note_failure(d, reason);
     if (refused && d->heard == NULL) {
         dialed_tell_death(d); /* this link is down, or there would be no dial */
     }
@@ -283,8 +303,7 @@ void dialed_tick(struct dialed *d)
         return;
     }
     if (d->state == DIALED_GREETING) {
-        log_debug("event=no_answer node=%s", d->name);
-        dialed_close(d, LINK_RETRY_MS);
+        dialed_close(d, LINK_RETRY_MS, "connected, but the greeting is not answered");
         return;
     }
     dialed_move(d, DIALED_DIALING);
@@ -311,7 +330,7 @@ bool dialed_send(struct dialed *d, const struct frame *f, bool urgent)
     dkv_err err = queue_put(&d->queue, f, urgent);
     if (err == DKV_NO_MEMORY) {
         queue_drop(&d->queue); /* half a frame may be in it */
-        dialed_close(d, LINK_RETRY_MS);
+        dialed_close(d, LINK_RETRY_MS, err_text(err));
     }
     if (err != DKV_OK) {
         peers_note_drop(d->peers, d, f->body.len);

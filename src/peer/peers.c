@@ -28,7 +28,7 @@ void peers_set_identity(struct peers *p, const struct peer_identity *self)
 void peers_rehello(struct peers *p)
 {
     for (size_t i = 0; i < p->dialed_count; i++) {
-        dialed_close(p->dialed[i], 0);
+        dialed_close(p->dialed[i], 0, "this node greets anew");
     }
 }
 
@@ -69,6 +69,14 @@ void peers_stream_gone(struct peers *p)
     }
 }
 
+const char *peers_explain_close(const struct stream *s, dkv_err err)
+{
+    if (s->broken != NULL) {
+        return s->broken;
+    }
+    return err == DKV_OK ? "closed by the other end" : err_text(err);
+}
+
 static void turned_away_on_data(struct stream *s, struct slice bytes)
 {
     (void)s;
@@ -94,7 +102,7 @@ void peers_turn_away(struct peers *p, struct stream *s)
     s->ops->close(s, false);
 }
 
-void peers_dialed(struct peers *p, uint32_t node, struct stream *s, bool refused, uint64_t now_ms)
+void peers_dialed(struct peers *p, uint32_t node, struct dial_result result, uint64_t now_ms)
 {
     struct dialed *d = peers_find(p, node);
     ensure(d != NULL);
@@ -102,13 +110,13 @@ void peers_dialed(struct peers *p, uint32_t node, struct stream *s, bool refused
     p->dials--;
     if (!p->closing) {
         p->now_ms = now_ms;
-        if (s == NULL) {
-            dialed_fail(d, refused);
+        if (result.stream == NULL) {
+            dialed_fail(d, result.refused, result.reason);
         } else {
-            dialed_take(d, s);
+            dialed_take(d, result.stream);
         }
-    } else if (s != NULL) {
-        peers_turn_away(p, s);
+    } else if (result.stream != NULL) {
+        peers_turn_away(p, result.stream);
     } else if (p->streams == 0 && p->dials == 0) {
         p->close_cb(p->close_ctx);
     }
@@ -297,7 +305,7 @@ void peers_close(struct peers *p, void (*cb)(void *ctx), void *ctx)
     p->close_cb = cb;
     p->close_ctx = ctx;
     for (size_t i = 0; i < p->dialed_count; i++) {
-        dialed_close(p->dialed[i], LINK_RETRY_MS);
+        dialed_close(p->dialed[i], LINK_RETRY_MS, "this node stops");
     }
     accepted_close_all(p);
     if (p->streams == 0 && p->dials == 0) {

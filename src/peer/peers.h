@@ -10,6 +10,9 @@
  * (its boot id). A dial that fails in any other way tells nothing: so looks a frozen process or a cut
  * network.
  *
+ * The log says when a link comes up, and why it went down (event=link); of one that stays down it says, now
+ * and then, why the last attempt failed (event=unreachable).
+ *
  * The newest connection of a peer wins: when a second one is welcomed, the first is closed and nothing of it
  * is heard any more: Raft must never see what an older connection says after a newer one came up. */
 #ifndef DKV_PEER_PEERS_H
@@ -83,9 +86,8 @@ void peers_rehello(struct peers *p);
  * already gets this name and address for its next dial. DKV_NO_MEMORY. */
 dkv_err peers_add(struct peers *p, uint32_t node, const char *name, const struct address *to) MUST_CHECK;
 
-/* The outcome of a dial: a fresh stream, taken, or NULL when it failed; refused: because nobody listens there
- * (and for no other reason). */
-void peers_dialed(struct peers *p, uint32_t node, struct stream *s, bool refused, uint64_t now_ms);
+/* What came of a dial; its stream is taken. */
+void peers_dialed(struct peers *p, uint32_t node, struct dial_result result, uint64_t now_ms);
 
 /* A stream was accepted on the peer port; taken. */
 void peers_accepted(struct peers *p, struct stream *s, uint64_t now_ms);

@@ -22,6 +22,10 @@
 
 #define REPORT_EVERY_MS 1000u /* one line of log per kind of trouble */
 
+/* Nodes are not started in the same moment, and a restart takes a little: that is no news. */
+#define UNREACHABLE_AFTER_MS 3000u
+#define UNREACHABLE_EVERY_MS 60000u
+
 enum dialed_state {
     DIALED_IDLE,     /* until at_ms, then dial */
     DIALED_DIALING,  /* peers_dialed() is due */
@@ -40,8 +44,10 @@ struct dialed {
     struct address to;
     enum dialed_state state;
     uint64_t at_ms;
-    uint64_t dialed_ms;    /* when the last dial ended, well or not */
-    uint64_t retry_ms;     /* CLOSING: how long after dialed_ms to dial again */
+    uint64_t dialed_ms; /* when the last dial ended, well or not */
+    uint64_t retry_ms;  /* CLOSING: how long after dialed_ms to dial again */
+    const char *reason; /* CLOSING: why, for the log */
+    uint64_t warn_ms;   /* an attempt that fails from then on is logged; 0: none has since the link was up */
     struct stream *stream; /* GREETING to CLOSING */
     bool announced;        /* the owner was told that it is up */
     uint64_t downs;        /* how often it went down: see accepted.c */
@@ -92,6 +98,9 @@ struct dialed *peers_find(const struct peers *p, uint32_t node);
  * all. */
 void peers_stream_gone(struct peers *p);
 
+/* In an on_close event: why, in a few words; static. */
+const char *peers_explain_close(const struct stream *s, dkv_err err);
+
 /* Take the whole frames off kept + bytes, keep the rest. on_frame returns false to stop for good. */
 typedef bool (*peers_frame_fn)(void *side, const struct frame *f);
 dkv_err peers_input(struct buf *kept, struct slice bytes, peers_frame_fn on_frame, void *side) MUST_CHECK;
@@ -107,9 +116,11 @@ void dialed_free(struct dialed *d);
 void dialed_tick(struct dialed *d);
 uint64_t dialed_deadline(const struct dialed *d);
 void dialed_take(struct dialed *d, struct stream *s);
-void dialed_fail(struct dialed *d, bool refused);
-void dialed_close(struct dialed *d, uint64_t retry_ms); /* in any state; without a stream: just be idle */
+void dialed_fail(struct dialed *d, bool refused, const char *reason);
 bool dialed_send(struct dialed *d, const struct frame *f, bool urgent);
+
+/* In any state; without a stream: just be idle. reason is static. */
+void dialed_close(struct dialed *d, uint64_t retry_ms, const char *reason);
 
 /* It was welcomed, or welcomed us: this is who it is now. May tell the owner of the death of who it was. */
 void dialed_meet(struct dialed *d, const struct peer_identity *who);

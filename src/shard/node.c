@@ -194,7 +194,6 @@ void node_on_link(void *ctx, uint32_t node, bool up)
 {
     struct node *n = ctx;
     join_link(&n->join, node, up);
-    log_info("event=link node=%s up=%d", map_node(node_map(n), node)->name, up);
     if (up) {
         if (!n->knows_level) {
             node_tell_level(n); /* this greeting may lower the guess */

@@ -97,7 +97,7 @@ void node_turn(struct node *n);
 uint64_t node_deadline(const struct node *n); /* ms; UINT64_MAX: none */
 
 /* The peer port: outcomes of dial (as peers_dialed()), and accepted streams. Streams are taken. */
-void node_dialed(struct node *n, uint32_t node, struct stream *s, bool refused);
+void node_dialed(struct node *n, uint32_t node, struct dial_result result);
 void node_accepted(struct node *n, struct stream *s);
 
 /* Hand every local leadership over; true when none is left that another node could take (call again after

@@ -397,9 +397,9 @@ void node_start(struct node *n)
     journal_start(n->journal, node_on_journal_ready);
 }
 
-void node_dialed(struct node *n, uint32_t node, struct stream *s, bool refused)
+void node_dialed(struct node *n, uint32_t node, struct dial_result result)
 {
-    peers_dialed(n->peers, node, s, refused, node_now(n));
+    peers_dialed(n->peers, node, result, node_now(n));
 }
 
 void node_accepted(struct node *n, struct stream *s)

@@ -83,7 +83,8 @@ integration_tests = \
 	test/integration/two-clusters.sh \
 	test/integration/txn.sh \
 	test/integration/unreadable.sh \
-	test/integration/watch.sh
+	test/integration/watch.sh \
+	test/integration/wrong-address.sh
 TESTS += $(integration_tests)
 if WITH_CHECK
 TESTS += test/integration/sim-controls.sh

@@ -438,7 +438,7 @@ expect_out() { # TEXT COMMAND...
 
 # A line comes a moment after what it tells of: a thread of its own writes the log.
 expect_logged() { # NAME TEXT
-    wait_until 10 "the log of $1 to say $2" grep -qF -- "$2" "$DIR/$1.log"
+    wait_until 10 "the log of $1 to say $2" grep -qsF -- "$2" "$DIR/$1.log"
 }
 
 times_logged() { grep -c "event=$2" "$DIR/$1.log" || (($? == 1)); } # NAME EVENT; 0 is an answer, no log is none

@@ -362,7 +362,7 @@ static void world_drop_dials(struct world *w, const struct host *h)
         next = item->next;
         if (d->from == h->id) {
             list_remove(item);
-            node_dialed(h->node, d->to, NULL, false);
+            node_dialed(h->node, d->to, (struct dial_result){.reason = "canceled"});
             mem_free(d);
         }
     }
@@ -553,7 +553,8 @@ static void world_dialed(struct world *w, struct dial *d)
         net_sim_pair(w->net, d->from, d->to, &a, &b);
         node_accepted(to->node, b);
     }
-    node_dialed(from->node, d->to, a, !to->up && !cut); /* its machine says that nobody listens */
+    bool refused = !to->up && !cut; /* its machine says that nobody listens */
+    node_dialed(from->node, d->to, (struct dial_result){a, refused, refused ? "refused" : "cut"});
     if (from->up) {
         host_turn(from);
     }

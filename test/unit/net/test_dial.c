@@ -51,10 +51,10 @@ static void on_accept(void *ctx, struct stream *s)
     end_take(&server, s);
 }
 
-static void on_dialed(void *ctx, struct stream *s, bool refused)
+static void on_dialed(void *ctx, struct dial_result result)
 {
     (void)ctx;
-    (void)refused;
+    struct stream *s = result.stream;
     char peer[32];
     snprintf(peer, sizeof peer, "127.0.0.1:%u", (unsigned)at.port);
     ck_assert_ptr_nonnull(s);
@@ -93,32 +93,33 @@ START_TEST(a_name_is_resolved)
 END_TEST
 
 static int failed_dials;
-static bool was_refused;
+static struct dial_result failure; /* the last one */
 
-static void on_dial_failed(void *ctx, struct stream *s, bool refused)
+static void on_dial_failed(void *ctx, struct dial_result result)
 {
     (void)ctx;
-    ck_assert_ptr_null(s);
+    ck_assert_ptr_null(result.stream);
     failed_dials++;
-    was_refused = refused;
+    failure = result;
     net_stop(net);
 }
 
-static void dial_nobody(const struct address *to, uint64_t timeout_ms, bool refused)
+static void dial_nobody(const struct address *to, uint64_t timeout_ms, bool refused, const char *reason)
 {
     failed_dials = 0;
     ck_assert_int_eq(net_dial(net, to, timeout_ms, on_dial_failed, NULL), DKV_OK);
     ck_assert_int_eq(failed_dials, 0); /* never from inside the call */
     net_run(net);
     ck_assert_int_eq(failed_dials, 1);
-    ck_assert_int_eq(was_refused, refused);
+    ck_assert_int_eq(failure.refused, refused);
+    ck_assert_str_eq(failure.reason, reason);
 }
 
 START_TEST(a_refused_dial_is_told_once_and_as_such)
 {
     struct address nobody;
     fixture_port(&nobody);
-    dial_nobody(&nobody, 5000, true);
+    dial_nobody(&nobody, 5000, true, "connection refused");
 }
 END_TEST
 
@@ -127,14 +128,14 @@ START_TEST(every_address_of_a_name_must_refuse)
     struct address nobody;
     fixture_port(&nobody);
     snprintf(nobody.host, sizeof nobody.host, "localhost");
-    dial_nobody(&nobody, 5000, true);
+    dial_nobody(&nobody, 5000, true, "connection refused");
 }
 END_TEST
 
 START_TEST(a_bad_name_is_a_failed_dial)
 {
     struct address bad = {.host = "not a..name", .port = 1};
-    dial_nobody(&bad, 1000, false);
+    dial_nobody(&bad, 1000, false, "unknown node or service");
 }
 END_TEST
 
@@ -201,14 +202,24 @@ START_TEST(a_dial_nobody_answers_is_given_up)
     int callers[4];
     struct address deaf;
     int fd = deaf_listener(&deaf, callers, 4);
-    dial_nobody(&deaf, 20, false);
+    dial_nobody(&deaf, 20, false, "connection timed out");
     deaf_close(fd, callers, 4);
 }
 END_TEST
 
-static void stop_when_dialed(void *ctx, struct stream *s, bool refused)
+START_TEST(an_address_that_refuses_tells_nothing_of_a_silent_one)
 {
-    (void)refused;
+    int callers[4];
+    struct address deaf;
+    int fd = deaf_listener(&deaf, callers, 4);
+    dial_nobody(&(struct address){TWO_NAME, deaf.port}, 200, false, "connection timed out");
+    deaf_close(fd, callers, 4);
+}
+END_TEST
+
+static void stop_when_dialed(void *ctx, struct dial_result result)
+{
+    struct stream *s = result.stream;
     *(bool *)ctx = s != NULL && strncmp(s->peer, "127.0.0.2:", strlen("127.0.0.2:")) == 0;
     net_stop(net);
 }
@@ -365,6 +376,7 @@ START_TEST(no_memory_neither_listens_nor_dials)
     failed_dials = 0;
     net_run(net);
     ck_assert_int_eq(failed_dials, 1);
+    ck_assert_str_eq(failure.reason, "not enough memory");
 }
 END_TEST
 
@@ -381,6 +393,7 @@ Suite *dial_suite(void)
     tcase_add_test(t, a_lookup_may_take_longer_than_a_dial);
     tcase_add_test(t, a_name_nobody_answers_for_does_not_keep_others_waiting);
     tcase_add_test(t, a_dial_nobody_answers_is_given_up);
+    tcase_add_test(t, an_address_that_refuses_tells_nothing_of_a_silent_one);
     tcase_add_test(t, a_silent_address_does_not_hide_the_next_one);
     tcase_add_test(t, a_port_in_use_is_not_taken_at_another_address_of_the_name);
     tcase_add_test(t, a_dial_under_way_at_the_stop_is_told);

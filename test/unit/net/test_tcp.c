@@ -27,6 +27,7 @@ struct end {
     int closed;
     int depth; /* inside a call of ours */
     dkv_err err;
+    const char *broken;
 };
 
 static struct net *net;
@@ -112,6 +113,7 @@ static void end_on_close(struct stream *s, dkv_err err)
     ck_assert_int_eq(e->depth, 0);
     e->closed++;
     e->err = err;
+    e->broken = s->broken;
     e->stream = NULL;
     if (e->stop_at_close) {
         net_stop(e->net);
@@ -150,11 +152,10 @@ static void on_accept(void *ctx, struct stream *s)
     check_both();
 }
 
-static void on_dialed(void *ctx, struct stream *s, bool refused)
+static void on_dialed(void *ctx, struct dial_result result)
 {
     (void)ctx;
-    (void)refused;
-    end_take(&client, s);
+    end_take(&client, result.stream);
     check_both();
 }
 
@@ -307,6 +308,7 @@ START_TEST(a_dialed_stream_breaks_when_the_other_end_takes_nothing)
     ck_assert_int_eq(client.closed, 1);
     ck_assert_int_ne(client.err, DKV_OK);
     ck_assert_int_ne(client.err, DKV_CANCELED);
+    ck_assert_pstr_eq(client.broken, "connection timed out");
 }
 END_TEST
 
@@ -399,6 +401,8 @@ START_TEST(the_other_end_sees_an_orderly_close)
     ck_assert_int_eq(client.err, DKV_CANCELED);
     ck_assert_int_eq(server.closed, 1);
     ck_assert_int_eq(server.err, DKV_OK);
+    ck_assert_ptr_null(client.broken);
+    ck_assert_ptr_null(server.broken);
 }
 END_TEST
 

@@ -147,10 +147,10 @@ static void client_on_close(struct stream *s, dkv_err err)
 
 static const struct stream_events client_events = {.on_data = client_on_data, .on_close = client_on_close};
 
-static void client_on_dialed(void *ctx, struct stream *s, bool refused)
+static void client_on_dialed(void *ctx, struct dial_result result)
 {
     (void)ctx;
-    (void)refused;
+    struct stream *s = result.stream;
     ck_assert_ptr_nonnull(s);
     struct buf bytes = {0};
     buf_put(&bytes, slice_of(t.bytes, t.len));

@@ -89,10 +89,10 @@ static void client_send(const struct client *c, bool head, size_t body_bytes)
     buf_fini(&bytes);
 }
 
-static void client_on_dialed(void *ctx, struct stream *s, bool refused)
+static void client_on_dialed(void *ctx, struct dial_result result)
 {
     struct client *c = ctx;
-    (void)refused;
+    struct stream *s = result.stream;
     ck_assert_ptr_nonnull(s);
     c->stream = s;
     s->events = &client_events;

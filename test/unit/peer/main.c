@@ -9,6 +9,7 @@ Suite *queue_suite(void);
 Suite *death_suite(void);
 Suite *peers_suite(void);
 Suite *hostile_suite(void);
+Suite *reasons_suite(void);
 
 int main(void)
 {
@@ -18,6 +19,7 @@ int main(void)
     srunner_add_suite(runner, peers_suite());
     srunner_add_suite(runner, death_suite());
     srunner_add_suite(runner, hostile_suite());
+    srunner_add_suite(runner, reasons_suite());
     srunner_run_all(runner, CK_ENV);
     int failed = srunner_ntests_failed(runner);
     srunner_free(runner);

@@ -535,7 +535,7 @@ START_TEST(a_handshake_survives_every_failed_allocation)
         mem_fail_after(n);
         peers_accepted(w.n2.peers, pipe_stream(p, PIPE_B), w.now_ms);
         mem_fail_after(n / 2);
-        peers_dialed(w.n1.peers, 2, pipe_stream(p, PIPE_A), false, w.now_ms);
+        peers_dialed(w.n1.peers, 2, (struct dial_result){.stream = pipe_stream(p, PIPE_A)}, w.now_ms);
         mem_fail_after(-1);
         world_run(&w);
         peers_rehello(w.n1.peers);

@@ -204,7 +204,8 @@ struct pipe *world_connect(struct world *w, struct side *from)
     ck_assert_int_gt(from->dials, 0);
     from->dials--;
     peers_accepted(to->peers, pipe_stream(p, PIPE_B), w->now_ms);
-    peers_dialed(from->peers, to->self.node, pipe_stream(p, PIPE_A), false, w->now_ms);
+    peers_dialed(from->peers, to->self.node, (struct dial_result){.stream = pipe_stream(p, PIPE_A)},
+                 w->now_ms);
     return p;
 }
 
@@ -212,14 +213,16 @@ void world_fail_dial(struct world *w, struct side *from)
 {
     ck_assert_int_gt(from->dials, 0);
     from->dials--;
-    peers_dialed(from->peers, world_other(w, from)->self.node, NULL, false, w->now_ms);
+    peers_dialed(from->peers, world_other(w, from)->self.node, (struct dial_result){.reason = "no way"},
+                 w->now_ms);
 }
 
 void world_refuse_dial(struct world *w, struct side *from)
 {
     ck_assert_int_gt(from->dials, 0);
     from->dials--;
-    peers_dialed(from->peers, world_other(w, from)->self.node, NULL, true, w->now_ms);
+    peers_dialed(from->peers, world_other(w, from)->self.node,
+                 (struct dial_result){.refused = true, .reason = "nobody there"}, w->now_ms);
 }
 
 void world_greet(struct world *w)
@@ -295,8 +298,8 @@ void stranger_answer(struct world *w, struct side *from, struct stranger *s)
 {
     stranger_init(w, s);
     from->dials--;
-    peers_dialed(from->peers, world_other(w, from)->self.node, pipe_stream(s->pipe, PIPE_B), false,
-                 w->now_ms);
+    peers_dialed(from->peers, world_other(w, from)->self.node,
+                 (struct dial_result){.stream = pipe_stream(s->pipe, PIPE_B)}, w->now_ms);
     world_run(w);
     buf_reset(&s->got); /* the HELLO */
 }
