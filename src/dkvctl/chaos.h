@@ -29,6 +29,7 @@ struct chaos_nodes {
     struct local local;
     bool own;                             /* made for this run, behind a relay */
     struct chaos_node all[NODES_MAX + 1]; /* from 1 */
+    bool frozen;                          /* those of the present fault */
     pid_t relay;
     int relay_in;    /* what it is told */
     int relay_out;   /* what it answers */

@@ -239,6 +239,14 @@ static void nodes_signal(struct chaos_nodes *n, const struct fault *f, int numbe
     }
 }
 
+static void nodes_freeze(struct chaos_nodes *n, const struct fault *f, bool frozen)
+{
+    if (n->frozen != frozen) {
+        n->frozen = frozen;
+        nodes_signal(n, f, frozen ? SIGSTOP : SIGCONT);
+    }
+}
+
 /* Its port refuses callers from now on, as that of a dead process does. */
 static void nodes_leave(struct chaos_nodes *n, const struct fault *f, int number)
 {
@@ -265,7 +273,7 @@ void chaos_nodes_hurt(struct chaos_nodes *n, const struct fault *f)
         nodes_leave(n, f, SIGTERM);
         break;
     case FAULT_PAUSE:
-        nodes_signal(n, f, SIGSTOP);
+        nodes_freeze(n, f, true);
         break;
     case FAULT_PARTITION:
     case FAULT_ONE_WAY:
@@ -276,7 +284,7 @@ void chaos_nodes_hurt(struct chaos_nodes *n, const struct fault *f)
         relay_tell(n, "n%u in delay %u\n", (unsigned)__builtin_ctz(f->nodes) + 1, FAULT_SLOW_MS);
         break;
     case FAULT_SUSPEND:
-        nodes_signal(n, f, SIGSTOP);
+        nodes_freeze(n, f, true);
         nodes_part(n, f, true);
         break;
     case FAULT_KINDS:
@@ -295,7 +303,7 @@ void chaos_nodes_heal(struct chaos_nodes *n, const struct fault *f)
         }
         break;
     case FAULT_PAUSE:
-        nodes_signal(n, f, SIGCONT);
+        nodes_freeze(n, f, false);
         break;
     case FAULT_PARTITION:
     case FAULT_ONE_WAY:
@@ -306,7 +314,7 @@ void chaos_nodes_heal(struct chaos_nodes *n, const struct fault *f)
         relay_tell(n, "n%u in heal\n", (unsigned)__builtin_ctz(f->nodes) + 1);
         break;
     case FAULT_SUSPEND:
-        nodes_signal(n, f, SIGCONT); /* if it ends early */
+        nodes_freeze(n, f, false); /* if it ends early */
         nodes_part(n, f, false);
         break;
     case FAULT_KINDS:
@@ -372,8 +380,8 @@ void chaos_nodes_turn(struct chaos_nodes *n, const struct fault *f, uint64_t sin
     if (f != NULL && f->kind == FAULT_FLAPPING) {
         nodes_part(n, f, since_ms / FAULT_FLAP_MS % 2 == 0);
     }
-    if (f != NULL && f->kind == FAULT_SUSPEND && since_ms + FAULT_ALONE_MS >= f->for_ms && n->lost.len == 0) {
-        nodes_signal(n, f, SIGCONT); /* in every turn: to one that runs it is nothing */
+    if (f != NULL && f->kind == FAULT_SUSPEND && since_ms + FAULT_ALONE_MS >= f->for_ms) {
+        nodes_freeze(n, f, false);
     }
 }
 

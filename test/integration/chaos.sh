@@ -88,6 +88,25 @@ code=0
 wait "$run" || code=$?
 [[ $code == 9 && $(grep '^BAD: ' "$DIR/died") == 'BAD: n3 was killed by signal 9' ]] || fail "$code: $(<"$DIR/died")"
 
+say "one that dies while it is suspended is not called to wake up again and again"
+"$BIN/dkvctl" chaos run --seconds 600 --seed 14 --faults suspend --clients 1 --shards 1 --out "$DIR/out" >"$DIR/died" 2>&1 &
+run=$!
+OTHERS+=("$run")
+kills_a_frozen_node() {
+    local name pid
+    for name in n1 n2 n3; do
+        read -r pid _ <"$DIR/out/14/$name/LOCK"
+        [[ $(<"/proc/$pid/stat") != *') T '* ]] || { kill -KILL "$pid" && return; }
+    done
+    return 1
+}
+wait_until 60 "the load to begin" test -s "$DIR/out/14/history.jsonl"
+wait_until 60 "a frozen node" kills_a_frozen_node
+code=0
+wait "$run" || code=$?
+[[ $code == 9 && $(grep '^BAD: ' "$DIR/died") =~ ^'BAD: n'.' was killed by signal 9'('; n'.' could not be signalled')?$ ]] ||
+    fail "$code: $(<"$DIR/died")"
+
 say "a cluster of somebody else may compare its replicas late: the run says that it waits"
 NODES=1 REPLICAS=1 cluster_start
 "$BIN/dkvctl" -e "$ENDPOINTS" chaos run --seconds 5 --faults none --out "$DIR/out" >"$DIR/waiting" 2>&1 &
