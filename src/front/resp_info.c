@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #define GLOB_STEPS 65536u
+#define DAY_S      86400u
 
 /* ---- INFO --------------------------------------------------------------------------------------------- */
 
@@ -14,6 +15,8 @@ static void info_server(const struct door *d, struct buf *out)
 {
     buf_printf(out, "redis_version:" RESP_LIKE "\r\nredis_mode:cluster\r\ndkv_version:%s\r\ndkv_node:%s\r\n",
                d->router->config.version, node_name(d->router->config.node));
+    uint64_t up_s = router_uptime_s(d->router);
+    buf_printf(out, "uptime_in_seconds:%" PRIu64 "\r\nuptime_in_days:%" PRIu64 "\r\n", up_s, up_s / DAY_S);
 }
 
 static void info_clients(const struct door *d, struct buf *out)

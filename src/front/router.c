@@ -39,6 +39,7 @@ struct router *router_new(const struct router_config *config)
         return NULL;
     }
     r->config = *config;
+    r->begun_ms = router_now(r);
     router_set_limits(r, &config->limits);
     r->retry_ms = UINT64_MAX;
     r->guests = (struct spares){.bytes = GUEST_BYTES, .most = GUESTS_KEPT};
@@ -106,6 +107,11 @@ uint64_t router_memory_part(const struct router *r, uint32_t part)
 uint64_t router_resident(const struct router *r)
 {
     return r->config.resident();
+}
+
+uint64_t router_uptime_s(const struct router *r)
+{
+    return (router_now(r) - r->begun_ms) / 1000;
 }
 
 struct node *router_node(const struct router *r)

@@ -125,6 +125,9 @@ uint64_t router_memory_part(const struct router *r, uint32_t part);
 /* What config.resident() says now. */
 uint64_t router_resident(const struct router *r);
 
+/* Whole seconds since router_new(). */
+uint64_t router_uptime_s(const struct router *r);
+
 /* The callback fires once, after this has returned. Over NODE_PENDING_MAX calls, or for a long one over
  * NODE_PENDING_PART: DKV_LIMIT. */
 void router_submit(struct router *r, struct router_call *call);

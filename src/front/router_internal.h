@@ -32,6 +32,7 @@ enum memory_level { MEMORY_WELL, MEMORY_NEAR, MEMORY_OVER };
 
 struct router {
     struct router_config config;
+    uint64_t begun_ms;
     struct link fresh;
     struct link waiting;
     struct link pages;      /* calls that take long to answer, and could be now: reads, */

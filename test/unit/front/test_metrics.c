@@ -509,6 +509,23 @@ START_TEST(a_text_survives_every_failed_allocation)
 }
 END_TEST
 
+START_TEST(uptime_counts_from_the_last_start)
+{
+    struct hall hall;
+    struct guest guest;
+    begin(false);
+    world_kill(world, NODES, false); /* not the one that is asked for metrics */
+    world_start(world, NODES);
+    pass(2500);
+    ck_assert_uint_eq(sum("dkv_uptime_seconds", ""), 10000);
+    hall_open(&hall, world, NODES);
+    guest_call(&guest, &hall);
+    ck_assert_ptr_nonnull(strstr(guest_ask(&guest, "INFO server"), "uptime_in_seconds:2 uptime_in_days:0 "));
+    guest_fini(&guest);
+    hall_close(&hall);
+}
+END_TEST
+
 START_TEST(info_counts_keys_and_those_that_expire_but_no_locks)
 {
     struct world *w = running(1, 4);
@@ -542,6 +559,7 @@ Suite *metrics_suite(void)
     tcase_add_test(t, a_leader_that_cannot_commit_counts_as_none);
     tcase_add_test(t, a_request_that_was_passed_on_counts_where_it_came_in);
     tcase_add_test(t, the_text_is_what_prometheus_reads);
+    tcase_add_test(t, uptime_counts_from_the_last_start);
     tcase_add_test(t, buckets_add_up_to_the_count);
     tcase_add_test(t, a_text_survives_every_failed_allocation);
     suite_add_tcase(s, t);
