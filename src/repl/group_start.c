@@ -88,7 +88,7 @@ static bool group_entries_are_sound(const struct group_saved *saved, uint64_t fi
         }
         term = e->term;
     }
-    bool torn = saved->n == 1 && saved->term == 0 && s->index == 0;
+    bool torn = saved->n == 1 && saved->term == 0 && s->index == 0 && term == 1;
     return saved->term >= (term > s->term ? term : s->term) || torn;
 }
 

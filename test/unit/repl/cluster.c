@@ -33,6 +33,13 @@ struct cluster *cluster_new(size_t n)
     return c;
 }
 
+struct group_status cluster_status(const struct cluster *c, uint64_t id)
+{
+    struct group_status status;
+    group_status(c->nodes[id].group, &status);
+    return status;
+}
+
 uint64_t cluster_join(struct cluster *c)
 {
     uint64_t id = ++c->n;
@@ -76,9 +83,7 @@ bool cluster_snapshot(struct cluster *c, uint64_t id, uint64_t trailing)
     node->snapshot = s;
     node->snapshot.file = slice_of((const uint8_t *)&node->snapshot_state, sizeof(node->snapshot_state));
     group_snapshot_taken(node->group, c->now, &node->snapshot, trailing);
-    struct group_status status;
-    group_status(node->group, &status);
-    cluster_forget(node, status.first);
+    cluster_forget(node, cluster_status(c, id).first);
     cluster_drain(c, id);
     return true;
 }
@@ -286,11 +291,7 @@ uint64_t cluster_elect(struct cluster *c)
     for (uint64_t end = c->now + 60000; c->now < end;) {
         cluster_run(c, 10);
         for (uint64_t id = 1; id <= c->n; id++) {
-            struct group_status status = {0};
-            if (c->nodes[id].group != NULL && !c->nodes[id].cut) {
-                group_status(c->nodes[id].group, &status);
-            }
-            if (status.ready) {
+            if (c->nodes[id].group != NULL && !c->nodes[id].cut && cluster_status(c, id).ready) {
                 return id;
             }
         }

@@ -48,6 +48,9 @@ struct cluster {
 struct cluster *cluster_new(size_t n);
 void cluster_free(struct cluster *c);
 
+/* Of a node that is up. */
+struct group_status cluster_status(const struct cluster *c, uint64_t id);
+
 /* Start a replica that is in no configuration yet; its id. */
 uint64_t cluster_join(struct cluster *c);
 

@@ -6,13 +6,6 @@
 #include "base/mem.h"
 #include "lib/asserts.h"
 
-static struct group_status status_of(const struct cluster *c, uint64_t id)
-{
-    struct group_status status;
-    group_status(c->nodes[id].group, &status);
-    return status;
-}
-
 START_TEST(three_replicas_elect_a_leader_and_apply_alike)
 {
     struct cluster *c = cluster_new(3);
@@ -20,9 +13,9 @@ START_TEST(three_replicas_elect_a_leader_and_apply_alike)
     ck_assert_int_eq(cluster_propose(c, leader, "hello", 100), DKV_OK);
     cluster_run(c, 500);
     for (uint64_t id = 1; id <= 3; id++) {
-        ck_assert_uint_eq(status_of(c, id).leader, leader);
-        ck_assert_uint_ge(status_of(c, id).applied, 101);
-        ck_assert_uint_eq(status_of(c, id).applied, status_of(c, leader).last);
+        ck_assert_uint_eq(cluster_status(c, id).leader, leader);
+        ck_assert_uint_ge(cluster_status(c, id).applied, 101);
+        ck_assert_uint_eq(cluster_status(c, id).applied, cluster_status(c, leader).last);
         ck_assert_uint_gt(c->nodes[id].roles, 0);
     }
     cluster_free(c);
@@ -34,8 +27,8 @@ START_TEST(one_replica_alone_leads_and_commits)
     struct cluster *c = cluster_new(1);
     ck_assert_uint_eq(cluster_elect(c), 1);
     ck_assert_int_eq(cluster_propose(c, 1, "alone", 10), DKV_OK);
-    ck_assert_uint_eq(status_of(c, 1).applied, status_of(c, 1).last);
-    ck_assert_uint_ge(status_of(c, 1).applied, 11);
+    ck_assert_uint_eq(cluster_status(c, 1).applied, cluster_status(c, 1).last);
+    ck_assert_uint_ge(cluster_status(c, 1).applied, 11);
     cluster_free(c);
 }
 END_TEST
@@ -44,18 +37,18 @@ START_TEST(nothing_commits_before_a_majority_has_stored_it)
 {
     struct cluster *c = cluster_new(3);
     uint64_t leader = cluster_elect(c);
-    uint64_t before = status_of(c, leader).commit;
+    uint64_t before = cluster_status(c, leader).commit;
     for (uint64_t id = 1; id <= 3; id++) {
         c->nodes[id].slow = id != leader;
     }
     ck_assert_int_eq(cluster_propose(c, leader, "x", 1), DKV_OK);
     cluster_run(c, 300);
-    ck_assert_uint_eq(status_of(c, leader).commit, before);
+    ck_assert_uint_eq(cluster_status(c, leader).commit, before);
     uint64_t other = leader == 1 ? 2 : 1;
     c->nodes[other].slow = false;
     cluster_drain(c, other);
     cluster_run(c, 300);
-    ck_assert_uint_eq(status_of(c, leader).commit, before + 1);
+    ck_assert_uint_eq(cluster_status(c, leader).commit, before + 1);
     cluster_free(c);
 }
 END_TEST
@@ -71,7 +64,7 @@ START_TEST(no_message_leaves_before_term_and_vote_are_durable) /* G8 */
     /* pre-votes need no term; with all disks stuck no vote may follow */
     cluster_run(c, 5000);
     for (uint64_t id = 1; id <= 3; id++) {
-        ck_assert_int_ne(status_of(c, id).role, ROLE_LEADER);
+        ck_assert_int_ne(cluster_status(c, id).role, ROLE_LEADER);
     }
     for (uint64_t id = 1; id <= 3; id++) {
         c->nodes[id].slow = false;
@@ -173,7 +166,7 @@ START_TEST(bytes_in_flight_are_bounded_and_appends_are_split)
         cluster_drain(c, id);
     }
     cluster_run(c, 500);
-    ck_assert_uint_eq(status_of(c, leader).commit, status_of(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, leader).commit, cluster_status(c, leader).last);
     ck_assert_uint_le(c->nodes[leader].longest_send, FRAME_BYTES_MAX);
     mem_free(text);
     cluster_free(c);
@@ -188,7 +181,7 @@ START_TEST(many_entries_that_each_fit_an_append_are_split_too)
     uint64_t leader = cluster_elect(c);
     ck_assert_int_eq(cluster_propose(c, leader, text, 18), DKV_OK);
     cluster_run(c, 10);
-    ck_assert_uint_eq(status_of(c, leader).commit, status_of(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, leader).commit, cluster_status(c, leader).last);
     ck_assert_uint_le(c->nodes[leader].longest_send, APPEND_BYTES_MAX + 100);
     cluster_free(c);
 }
@@ -207,7 +200,7 @@ START_TEST(a_new_leader_overrules_what_the_old_one_had_not_committed)
     cluster_run(c, 3000);
     leader = cluster_elect(c);
     cluster_run(c, 1000);
-    ck_assert_uint_eq(status_of(c, old).applied, status_of(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, old).applied, cluster_status(c, leader).last);
     ck_assert_uint_eq(c->nodes[old].entries_n, c->nodes[leader].entries_n);
     ck_assert_uint_eq(group_tail_bytes(c->nodes[old].group), 0); /* or it would admit less for ever */
     for (size_t i = 0; i < c->nodes[old].entries_n; i++) {
@@ -246,9 +239,9 @@ START_TEST(entries_are_not_stored_because_those_they_replaced_are)
     hear_entries(c, 3, 3, 2, 2);
     hear_entries(c, 3, 3, 4, 2);
     group_durable(node->group, c->now, replaced);
-    ck_assert_uint_eq(status_of(c, 2).stored, 2);
+    ck_assert_uint_eq(cluster_status(c, 2).stored, 2);
     group_durable(node->group, c->now, node->batch);
-    ck_assert_uint_eq(status_of(c, 2).stored, 6);
+    ck_assert_uint_eq(cluster_status(c, 2).stored, 6);
     cluster_free(c);
 }
 END_TEST
@@ -263,11 +256,11 @@ START_TEST(a_new_replica_acknowledges_entry_1_when_it_is_durable)
     c->nodes[joiner].crowded = true;
     ck_assert_int_eq(cluster_change(c, leader, joiner, MEMBER_STANDBY), DKV_OK);
     cluster_run(c, 500);
-    ck_assert_uint_eq(c->nodes[joiner].term, status_of(c, leader).term);
+    ck_assert_uint_eq(c->nodes[joiner].term, cluster_status(c, leader).term);
     c->nodes[joiner].crowded = false;
     c->nodes[joiner].slow = true;
     cluster_run(c, 500);
-    ck_assert_uint_gt(status_of(c, joiner).last, 0);
+    ck_assert_uint_gt(cluster_status(c, joiner).last, 0);
     ck_assert(group_match(c->nodes[leader].group, joiner, &match));
     ck_assert_uint_eq(match, 0);
     cluster_free(c);
@@ -280,14 +273,14 @@ START_TEST(a_restarted_replica_applies_up_to_the_saved_commit_index)
     uint64_t leader = cluster_elect(c);
     ck_assert_int_eq(cluster_propose(c, leader, "x", 50), DKV_OK);
     cluster_run(c, 500);
-    uint64_t commit = status_of(c, leader).commit;
+    uint64_t commit = cluster_status(c, leader).commit;
     cluster_crash(c, leader);
     cluster_restart(c, leader, commit);
     ck_assert_uint_eq(c->nodes[leader].applied, commit);
     uint64_t next = cluster_elect(c);
     ck_assert_int_eq(cluster_propose(c, next, "y", 1), DKV_OK);
     cluster_run(c, 500);
-    ck_assert_uint_eq(status_of(c, leader).applied, status_of(c, next).last);
+    ck_assert_uint_eq(cluster_status(c, leader).applied, cluster_status(c, next).last);
     cluster_free(c);
 }
 END_TEST
@@ -296,10 +289,10 @@ START_TEST(a_lone_restarted_replica_leads_in_a_higher_term)
 {
     struct cluster *c = cluster_new(1);
     cluster_elect(c);
-    uint64_t term = status_of(c, 1).term;
+    uint64_t term = cluster_status(c, 1).term;
     cluster_crash(c, 1);
     cluster_restart(c, 1, 1);
-    ck_assert_uint_gt(status_of(c, 1).term, term);
+    ck_assert_uint_gt(cluster_status(c, 1).term, term);
     cluster_free(c);
 }
 END_TEST
@@ -312,13 +305,13 @@ START_TEST(leadership_is_handed_over)
     ck_assert_int_eq(group_transfer(c->nodes[leader].group, c->now, 99), DKV_NOT_FOUND);
     ck_assert_int_eq(group_transfer(c->nodes[to].group, c->now, leader), DKV_NOT_LEADER);
     ck_assert_int_eq(group_transfer(c->nodes[leader].group, c->now, to), DKV_OK);
-    ck_assert(status_of(c, leader).transferring);
+    ck_assert(cluster_status(c, leader).transferring);
     ck_assert_int_eq(cluster_propose(c, leader, "x", 1), DKV_NOT_LEADER);
     cluster_drain(c, leader);
     cluster_run(c, 100);
     ck_assert_uint_eq(cluster_elect(c), to);
-    ck_assert(group_confirms(c->nodes[leader].group, status_of(c, to).term, to));
-    ck_assert(!group_confirms(c->nodes[leader].group, status_of(c, to).term - 1, to));
+    ck_assert(group_confirms(c->nodes[leader].group, cluster_status(c, to).term, to));
+    ck_assert(!group_confirms(c->nodes[leader].group, cluster_status(c, to).term - 1, to));
     cluster_free(c);
 }
 END_TEST
@@ -331,7 +324,7 @@ START_TEST(followers_learn_soon_what_an_idle_leader_has_committed)
     ck_assert_int_eq(cluster_propose(c, leader, "x", 1), DKV_OK);
     cluster_run(c, 5); /* far below a heartbeat */
     for (uint64_t id = 1; id <= 3; id++) {
-        ck_assert_uint_eq(status_of(c, id).applied, status_of(c, leader).last);
+        ck_assert_uint_eq(cluster_status(c, id).applied, cluster_status(c, leader).last);
     }
     cluster_free(c);
 }
@@ -346,11 +339,11 @@ START_TEST(a_follower_whose_disk_is_late_learns_soon_what_was_committed_without_
     c->nodes[late].slow = true;
     ck_assert_int_eq(cluster_propose(c, leader, "x", 1), DKV_OK);
     cluster_run(c, 10);
-    ck_assert_uint_eq(status_of(c, leader).applied, status_of(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, leader).applied, cluster_status(c, leader).last);
     c->nodes[late].slow = false;
     cluster_drain(c, late);
     cluster_run(c, 5); /* far below a heartbeat */
-    ck_assert_uint_eq(status_of(c, late).applied, status_of(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, late).applied, cluster_status(c, leader).last);
     cluster_free(c);
 }
 END_TEST
@@ -373,10 +366,10 @@ START_TEST(a_member_that_is_away_long_catches_up)
     cluster_run(c, 3000);
     leader = cluster_elect(c);
     cluster_run(c, 500);
-    ck_assert_uint_eq(status_of(c, away).applied, status_of(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, away).applied, cluster_status(c, leader).last);
     uint64_t match;
     ck_assert(group_match(c->nodes[leader].group, away, &match));
-    ck_assert_uint_eq(match, status_of(c, leader).last);
+    ck_assert_uint_eq(match, cluster_status(c, leader).last);
     cluster_free(c);
 }
 END_TEST
@@ -399,8 +392,8 @@ START_TEST(a_member_further_behind_than_the_window_catches_up_with_a_new_leader)
     cluster_run(c, 5000);
     uint64_t leader = cluster_elect(c);
     cluster_run(c, 200);
-    ck_assert_uint_gt(status_of(c, leader).last, 20000);
-    ck_assert_uint_eq(status_of(c, away).applied, status_of(c, leader).last);
+    ck_assert_uint_gt(cluster_status(c, leader).last, 20000);
+    ck_assert_uint_eq(cluster_status(c, away).applied, cluster_status(c, leader).last);
     cluster_free(c);
 }
 END_TEST
@@ -425,6 +418,9 @@ START_TEST(saved_state_that_contradicts_itself_is_refused)
         {{.term = 0}, true},
         {{.term = 1}, true},
         {{.term = 0, .entries = good, .n = 1}, true},
+        {{.term = 0, .entries = good, .n = 2}, false},    /* only the very first batch may lack its term, */
+        {{.term = 0, .entries = falling, .n = 1}, false}, /* and that is of term 1 */
+        {{.term = 1, .entries = falling, .n = 1}, false},
         {{.term = 2, .entries = good, .n = 2}, false},
         {{.term = 3, .commit = 3, .entries = good, .n = 2}, false},
         {{.term = 3, .entries = falling, .n = 2}, false},

@@ -23,19 +23,12 @@ static void flow_work(struct cluster *c, uint64_t leader, size_t n, uint64_t ms)
     }
 }
 
-static struct group_status flow_status(const struct cluster *c, uint64_t id)
-{
-    struct group_status status;
-    group_status(c->nodes[id].group, &status);
-    return status;
-}
-
 static void flow_check_caught_up(const struct cluster *c, uint64_t leader, uint64_t slow)
 {
     uint64_t match = 0;
     ck_assert(group_match(c->nodes[leader].group, slow, &match));
-    ck_assert_uint_eq(match, flow_status(c, leader).last);
-    ck_assert_uint_eq(flow_status(c, slow).applied, flow_status(c, leader).commit);
+    ck_assert_uint_eq(match, cluster_status(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, slow).applied, cluster_status(c, leader).commit);
 }
 
 START_TEST(a_late_peer_is_sent_every_entry_once)
@@ -74,20 +67,20 @@ START_TEST(a_held_peer_gets_heartbeats_and_its_entries_when_it_is_released)
     uint64_t leader;
     uint64_t slow;
     struct cluster *c = flow_cluster(&leader, &slow);
-    uint64_t term = flow_status(c, leader).term;
+    uint64_t term = cluster_status(c, leader).term;
     group_hold(c->nodes[leader].group, slow);
     unsigned roles = c->nodes[slow].roles;
     flow_work(c, leader, 10, 5000);
     ck_assert_uint_eq(c->nodes[slow].roles, roles);
     ck_assert_uint_eq(c->nodes[slow].entries_to, 0);
-    ck_assert_uint_eq(flow_status(c, slow).leader, leader); /* it hears heartbeats all the time */
-    ck_assert_uint_eq(flow_status(c, leader).commit, flow_status(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, slow).leader, leader); /* it hears heartbeats all the time */
+    ck_assert_uint_eq(cluster_status(c, leader).commit, cluster_status(c, leader).last);
     group_release(c->nodes[leader].group, c->now, slow);
     cluster_drain(c, leader);
     cluster_run(c, 500);
     flow_check_caught_up(c, leader, slow);
     ck_assert_uint_eq(c->nodes[slow].entries_to, 5000);
-    ck_assert_uint_eq(flow_status(c, leader).term, term);
+    ck_assert_uint_eq(cluster_status(c, leader).term, term);
     cluster_free(c);
 }
 END_TEST
@@ -100,14 +93,14 @@ START_TEST(the_slowest_is_one_that_answers_and_can_go_on_from_the_log)
     struct group *g = c->nodes[leader].group;
     group_hold(g, slow);
     flow_work(c, leader, 10, 100);
-    ck_assert_uint_eq(group_slowest(g), flow_status(c, slow).last);
+    ck_assert_uint_eq(group_slowest(g), cluster_status(c, slow).last);
     if (_i == 0) {
         c->nodes[slow].cut = true;
         cluster_run(c, 1000);
     } else {
         ck_assert(cluster_snapshot(c, leader, 0));
     }
-    ck_assert_uint_eq(group_slowest(g), flow_status(c, leader).last);
+    ck_assert_uint_eq(group_slowest(g), cluster_status(c, leader).last);
     cluster_free(c);
 }
 END_TEST
@@ -157,15 +150,15 @@ START_TEST(a_silent_peer_whose_next_entry_is_just_forgotten_is_offered_a_snapsho
     struct cluster *c = flow_cluster(&leader, &slow);
     c->nodes[slow].cut = true;
     flow_work(c, leader, 10, 100);
-    uint64_t last = flow_status(c, leader).last;
+    uint64_t last = cluster_status(c, leader).last;
     cluster_crash(c, leader);
     cluster_restart(c, leader, 0);
     leader = cluster_elect(c);
     cluster_run(c, 100);
     uint64_t own = last + 1;
     flow_work(c, leader, 10, 100);
-    ck_assert(cluster_snapshot(c, leader, flow_status(c, leader).last - own));
-    ck_assert_uint_eq(flow_status(c, leader).first, own + 1);
+    ck_assert(cluster_snapshot(c, leader, cluster_status(c, leader).last - own));
+    ck_assert_uint_eq(cluster_status(c, leader).first, own + 1);
     cluster_run(c, 2000); /* the library takes it for offline */
     c->nodes[slow].cut = false;
     cluster_run(c, 1000);
@@ -213,7 +206,7 @@ START_TEST(a_held_peer_says_so_when_what_it_was_sent_is_missing)
     c->nodes[slow].cut = true;
     flow_work(c, leader, 50, 10);
     group_hold(c->nodes[leader].group, slow);
-    ck_assert_uint_eq(group_awaited(c->nodes[leader].group, slow), flow_status(c, leader).last);
+    ck_assert_uint_eq(group_awaited(c->nodes[leader].group, slow), cluster_status(c, leader).last);
     c->nodes[slow].cut = false;
     cluster_run(c, 500);
     ck_assert_uint_eq(group_awaited(c->nodes[leader].group, slow), 0);
@@ -230,14 +223,14 @@ START_TEST(a_rejection_of_what_is_acknowledged_since_leaves_later_entries_awaite
     uint64_t slow;
     struct cluster *c = flow_cluster(&leader, &slow);
     struct group *g = c->nodes[leader].group;
-    struct group_status before = flow_status(c, leader);
+    struct group_status before = cluster_status(c, leader);
     struct message m = {.kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = before.term};
     c->nodes[slow].slow = true;
     flow_work(c, leader, 10, 10);
     m.append_result.rejected = before.last;
     m.append_result.last_index = before.last - 1;
     group_receive(g, c->now, &m);
-    ck_assert_uint_eq(group_awaited(g, slow), flow_status(c, leader).last);
+    ck_assert_uint_eq(group_awaited(g, slow), cluster_status(c, leader).last);
     cluster_free(c);
 }
 END_TEST
@@ -294,7 +287,7 @@ START_TEST(a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothin
     cluster_run(c, 500);
     struct group *g = c->nodes[leader].group;
     struct message m = {
-        .kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = flow_status(c, leader).term};
+        .kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = cluster_status(c, leader).term};
     c->nodes[slow].cut = true;
     for (uint64_t index = 2; index < 100; index++) {
         m.append_result.rejected = index; /* as guard_stale_term() answers */
@@ -321,10 +314,10 @@ START_TEST(a_follower_whose_late_rejections_come_in_a_burst_has_forgotten_nothin
     flow_work(c, leader, 10, 100);
     ck_assert(group_match(g, slow, &match));
     struct message m = {
-        .kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = flow_status(c, leader).term};
+        .kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = cluster_status(c, leader).term};
     for (unsigned i = 0; i < 130; i++) {
         bool is_late = i < 30;
-        m.append_result.rejected = is_late ? match : flow_status(c, leader).last;
+        m.append_result.rejected = is_late ? match : cluster_status(c, leader).last;
         m.append_result.last_index = is_late ? match - 1 : match;
         group_receive(g, c->now, &m);
         cluster_run(c, is_late ? 1 : 100);
@@ -345,10 +338,10 @@ START_TEST(a_follower_whose_disk_is_slow_to_install_a_snapshot_has_forgotten_not
     struct cluster *c = flow_cluster(&leader, &slow);
     c->nodes[slow].late_ms = 4000;
     flow_work(c, leader, 10, 100);
-    uint64_t sent = flow_status(c, leader).last;
+    uint64_t sent = cluster_status(c, leader).last;
     group_hold(c->nodes[leader].group, slow);
     flow_work(c, leader, 10, 100);
-    ck_assert(cluster_snapshot(c, leader, flow_status(c, leader).last - sent + 10));
+    ck_assert(cluster_snapshot(c, leader, cluster_status(c, leader).last - sent + 10));
     while (match < sent) {
         cluster_run(c, 1);
         ck_assert(group_match(c->nodes[leader].group, slow, &match));
@@ -358,8 +351,8 @@ START_TEST(a_follower_whose_disk_is_slow_to_install_a_snapshot_has_forgotten_not
         cluster_run(c, 10);
         ck_assert(!group_has_forgotten(c->nodes[leader].group, slow));
     }
-    ck_assert(flow_status(c, slow).installing);
-    ck_assert_uint_eq(flow_status(c, slow).leader, leader);
+    ck_assert(cluster_status(c, slow).installing);
+    ck_assert_uint_eq(cluster_status(c, slow).leader, leader);
     cluster_free(c);
 }
 END_TEST
@@ -374,7 +367,7 @@ START_TEST(an_entry_leaves_at_once_however_long_it_was_quiet_while_a_member_is_a
         cluster_run(c, quiet_ms);
         ck_assert_int_eq(cluster_propose(c, leader, "x", 1), DKV_OK);
         cluster_run(c, 20);
-        ck_assert_uint_eq(flow_status(c, leader).commit, flow_status(c, leader).last);
+        ck_assert_uint_eq(cluster_status(c, leader).commit, cluster_status(c, leader).last);
     }
     cluster_free(c);
 }
@@ -410,7 +403,7 @@ START_TEST(a_peer_that_missed_entries_catches_up_while_a_light_load_goes_on)
     *fault = false;
     flow_work(c, leader, 1, 1000);
     ck_assert(group_match(c->nodes[leader].group, slow, &match));
-    ck_assert_uint_ge(match + 1, flow_status(c, leader).last);
+    ck_assert_uint_ge(match + 1, cluster_status(c, leader).last);
     cluster_free(c);
 }
 END_TEST

@@ -6,18 +6,11 @@
 #include "base/limits.h"
 #include "base/mem.h"
 
-static struct group_status status_of(const struct cluster *c, uint64_t id)
-{
-    struct group_status status;
-    group_status(c->nodes[id].group, &status);
-    return status;
-}
-
 static void check_alike(const struct cluster *c, uint64_t a, uint64_t b)
 {
     ck_assert_uint_eq(c->nodes[a].applied, c->nodes[b].applied);
     ck_assert_uint_eq(c->nodes[a].state, c->nodes[b].state);
-    ck_assert_uint_eq(status_of(c, a).last, status_of(c, b).last);
+    ck_assert_uint_eq(cluster_status(c, a).last, cluster_status(c, b).last);
 }
 
 static uint64_t follower_of(uint64_t leader)
@@ -39,7 +32,7 @@ static uint64_t leave_behind(struct cluster *c, uint64_t trailing)
     }
     cluster_run(c, 200);
     ck_assert(cluster_snapshot(c, leader, trailing));
-    ck_assert_uint_eq(status_of(c, leader).first, status_of(c, leader).snapshot - trailing + 1);
+    ck_assert_uint_eq(cluster_status(c, leader).first, cluster_status(c, leader).snapshot - trailing + 1);
     return leader;
 }
 
@@ -56,8 +49,8 @@ START_TEST(a_member_left_behind_by_the_log_catches_up_with_a_snapshot)
         cluster_run(c, 500);
         ck_assert_uint_eq(c->nodes[away].installed, 1);
         check_alike(c, away, leader);
-        ck_assert(!status_of(c, away).installing);
-        ck_assert_uint_eq(status_of(c, away).stored, status_of(c, away).last);
+        ck_assert(!cluster_status(c, away).installing);
+        ck_assert_uint_eq(cluster_status(c, away).stored, cluster_status(c, away).last);
         cluster_free(c);
     }
 }
@@ -77,8 +70,8 @@ START_TEST(what_was_stripped_reaches_a_member_as_a_snapshot)
         cluster_run(c, 2);
     }
     cluster_run(c, 200);
-    uint64_t lacks = status_of(c, away).last + 1;
-    uint64_t last = status_of(c, leader).last;
+    uint64_t lacks = cluster_status(c, away).last + 1;
+    uint64_t last = cluster_status(c, leader).last;
     for (uint64_t id = 1; id <= 3; id++) {
         group_strip(c->nodes[id].group, 10);
     }
@@ -90,8 +83,8 @@ START_TEST(what_was_stripped_reaches_a_member_as_a_snapshot)
     cluster_crash(c, leader);
     c->nodes[away].cut = false;
     cluster_run(c, 5000);
-    ck_assert_int_eq(status_of(c, heir).role, ROLE_LEADER);
-    ck_assert_uint_lt(status_of(c, away).last, last);
+    ck_assert_int_eq(cluster_status(c, heir).role, ROLE_LEADER);
+    ck_assert_uint_lt(cluster_status(c, away).last, last);
     ck_assert(group_lacks(c->nodes[heir].group));
     ck_assert(cluster_snapshot(c, heir, 1000));
     ck_assert_uint_eq(cluster_elect(c), heir);
@@ -196,7 +189,7 @@ START_TEST(a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot)
     cluster_run(c, 200);
     group_strip(c->nodes[leader].group, 10);
     ck_assert(cluster_snapshot(c, leader, 1000));
-    ck_assert_uint_gt(status_of(c, leader).first, 1);
+    ck_assert_uint_gt(cluster_status(c, leader).first, 1);
     c->nodes[away].cut = false;
     cluster_run(c, 1000);
     check_alike(c, away, leader);
@@ -213,7 +206,7 @@ START_TEST(entry_1_is_not_stripped_while_no_other_is_applied)
     cluster_crash(c, 1);
     cluster_restart(c, 1, 1);
     cluster_drain(c, 1);
-    ck_assert_uint_eq(status_of(c, 1).applied, 1);
+    ck_assert_uint_eq(cluster_status(c, 1).applied, 1);
     group_strip(c->nodes[1].group, 0);
     ck_assert_ptr_nonnull(group_entry(c->nodes[1].group, 1));
     cluster_free(c);
@@ -228,7 +221,7 @@ START_TEST(a_replica_starts_again_from_its_snapshot)
     c->nodes[away].cut = false;
     cluster_run(c, 3000);
     for (uint64_t id = 1; id <= 3; id++) {
-        uint64_t commit = status_of(c, id).commit;
+        uint64_t commit = cluster_status(c, id).commit;
         cluster_crash(c, id);
         cluster_restart(c, id, id == away ? 0 : commit);
     }
@@ -249,11 +242,11 @@ START_TEST(an_installed_snapshot_counts_when_it_is_durable)
     c->nodes[away].slow = true;
     c->nodes[away].cut = false;
     cluster_run(c, 1500);
-    ck_assert(status_of(c, away).installing);
-    ck_assert_uint_eq(status_of(c, away).stored, 0);
+    ck_assert(cluster_status(c, away).installing);
+    ck_assert_uint_eq(cluster_status(c, away).stored, 0);
     uint64_t match;
     ck_assert(group_match(c->nodes[leader].group, away, &match));
-    ck_assert_uint_lt(match, status_of(c, away).snapshot);
+    ck_assert_uint_lt(match, cluster_status(c, away).snapshot);
     ck_assert_int_eq(cluster_propose(c, leader, "more", 5), DKV_OK);
     cluster_run(c, 500);
     ck_assert_uint_eq(c->nodes[away].entries_n, 0);
@@ -275,11 +268,11 @@ START_TEST(while_a_member_fetches_it_is_offered_one_snapshot_a_heartbeat)
     c->nodes[away].cut = false;
     cluster_run(c, 2500);
     c->nodes[away].offers = 0;
-    uint64_t term = status_of(c, away).term;
+    uint64_t term = cluster_status(c, away).term;
     cluster_run(c, 2000);
     ck_assert_uint_ge(c->nodes[away].offers, 1);
     ck_assert_uint_le(c->nodes[away].offers, 21);
-    ck_assert_uint_eq(status_of(c, away).term, term); /* it hears the leader all the while */
+    ck_assert_uint_eq(cluster_status(c, away).term, term); /* it hears the leader all the while */
     c->nodes[away].fetching = false;
     cluster_run(c, 1500);
     check_alike(c, away, cluster_elect(c));
@@ -311,8 +304,8 @@ START_TEST(a_hurried_peer_is_not_offered_more) /* B13 */
                                 .group = CLUSTER_GROUP,
                                 .from = follower_of(leader),
                                 .to = leader,
-                                .term = status_of(c, leader).term,
-                                .append_result = {.rejected = status_of(c, leader).snapshot}};
+                                .term = cluster_status(c, leader).term,
+                                .append_result = {.rejected = cluster_status(c, leader).snapshot}};
     for (int beat = 0; beat < 3; beat++) {
         unsigned sent = 0;
         c->now += 100;
@@ -355,7 +348,7 @@ START_TEST(a_deposed_leader_says_nothing_of_its_old_log)
     uint64_t away = follower_of(leader);
     cluster_run(c, 200);
     struct group *g = c->nodes[leader].group;
-    struct group_status before = status_of(c, leader);
+    struct group_status before = cluster_status(c, leader);
     struct slice command = slice_str("x");
     uint64_t first;
     for (int i = 0; i < 4; i++) {
@@ -396,7 +389,7 @@ START_TEST(a_deposed_leader_says_nothing_of_its_old_log)
             ck_assert_uint_eq(m.append_result.last_index, before.last + 2);
         }
     }
-    ck_assert_uint_eq(status_of(c, leader).stored, before.last + 2);
+    ck_assert_uint_eq(cluster_status(c, leader).stored, before.last + 2);
     ck_assert_uint_eq(group_tail_bytes(g), 0);
     cluster_free(c);
 }
@@ -412,8 +405,8 @@ START_TEST(a_new_replica_joins_by_log_or_by_snapshot_and_votes_in_the_end)
         ck_assert(!compacted || cluster_snapshot(c, leader, 0));
         uint64_t joiner = cluster_join(c);
         cluster_run(c, 5000);
-        ck_assert_uint_eq(status_of(c, joiner).last, 0);
-        ck_assert_uint_eq(status_of(c, joiner).first, 1);
+        ck_assert_uint_eq(cluster_status(c, joiner).last, 0);
+        ck_assert_uint_eq(cluster_status(c, joiner).first, 1);
         struct members m;
         uint64_t index;
         ck_assert(!group_members(c->nodes[joiner].group, &m, &index));
@@ -467,11 +460,11 @@ START_TEST(a_member_that_does_not_know_it_was_removed_disturbs_nobody)
     c->nodes[gone].cut = true;
     ck_assert_int_eq(cluster_change(c, leader, gone, 0), DKV_OK);
     cluster_run(c, 3000);
-    uint64_t term = status_of(c, leader).term;
+    uint64_t term = cluster_status(c, leader).term;
     c->nodes[gone].cut = false;
     cluster_run(c, 20000);
-    ck_assert_int_eq(status_of(c, leader).role, ROLE_LEADER);
-    ck_assert_uint_eq(status_of(c, leader).term, term);
+    ck_assert_int_eq(cluster_status(c, leader).role, ROLE_LEADER);
+    ck_assert_uint_eq(cluster_status(c, leader).term, term);
     struct members m;
     uint64_t index;
     ck_assert(group_members(c->nodes[leader].group, &m, &index));
@@ -487,7 +480,7 @@ START_TEST(a_leader_that_is_to_remove_itself_hands_over_first)
     cluster_run(c, 200);
     ck_assert_int_eq(cluster_change(c, old, old, 0), DKV_NOT_LEADER);
     cluster_run(c, 200);
-    ck_assert_int_eq(status_of(c, old).role, ROLE_FOLLOWER);
+    ck_assert_int_eq(cluster_status(c, old).role, ROLE_FOLLOWER);
     uint64_t leader = cluster_elect(c);
     ck_assert_uint_ne(leader, old);
     cluster_run(c, 200);
@@ -507,14 +500,14 @@ START_TEST(a_leader_stays_ready_when_a_snapshot_stands_for_all_it_has)
     uint64_t leader = cluster_elect(c);
     cluster_run(c, 300);
     ck_assert(cluster_snapshot(c, leader, 0));
-    ck_assert(status_of(c, leader).ready);
-    ck_assert_uint_eq(status_of(c, leader).first, status_of(c, leader).last + 1);
-    ck_assert_uint_eq(group_term_at(c->nodes[leader].group, status_of(c, leader).last),
-                      status_of(c, leader).term);
+    ck_assert(cluster_status(c, leader).ready);
+    ck_assert_uint_eq(cluster_status(c, leader).first, cluster_status(c, leader).last + 1);
+    ck_assert_uint_eq(group_term_at(c->nodes[leader].group, cluster_status(c, leader).last),
+                      cluster_status(c, leader).term);
     ck_assert(!cluster_snapshot(c, leader, 0));
     ck_assert_int_eq(cluster_propose(c, leader, "x", 1), DKV_OK);
     cluster_run(c, 300);
-    ck_assert_uint_eq(status_of(c, follower_of(leader)).applied, status_of(c, leader).last);
+    ck_assert_uint_eq(cluster_status(c, follower_of(leader)).applied, cluster_status(c, leader).last);
     cluster_free(c);
 }
 END_TEST
@@ -556,6 +549,7 @@ START_TEST(a_saved_snapshot_that_contradicts_the_rest_is_refused)
         {"ends before it", {.term = 3, .snapshot = s, .first = 1, .entries = log, .n = 1}, false},
         {"empty before it", {.term = 3, .snapshot = s, .first = 2}, false},
         {"term too low", {.term = 1, .snapshot = s, .first = 3}, false},
+        {"no term of its own", {.snapshot = s, .first = 3, .entries = log + 2, .n = 1}, false},
         {"commit beyond", {.term = 3, .commit = 3, .snapshot = s, .first = 3}, false},
         {"terms fall", {.term = 3, .snapshot = s, .first = 3, .entries = log + 1, .n = 1}, true},
         {"terms fall more", {.term = 3, .snapshot = s, .first = 3, .entries = log, .n = 1}, false},
@@ -568,6 +562,7 @@ START_TEST(a_saved_snapshot_that_contradicts_the_rest_is_refused)
         {"none there", {.term = 3, .snapshot = {2, 2, 2, members, {0}}, .entries = log, .n = 4}, false},
         {"no term", {.term = 3, .snapshot = {2, 0, 1, members, {0}}, .first = 3}, false},
         {"no members", {.term = 3, .snapshot = {2, 2, 1, {.n = 0}, {0}}, .first = 3}, false},
+        {"never configured", {.term = 3, .snapshot = {2, 2, 0, members, {0}}, .first = 3}, false},
         {"configured later", {.term = 3, .snapshot = {2, 2, 3, members, {0}}, .first = 3}, false},
         {"long words", {.term = 3, .snapshot = {2, 2, 1, members, {file, sizeof(file)}}, .first = 3}, false},
         {"half a snapshot", {.term = 3, .snapshot = {0, 2, 0, {.n = 0}, {0}}, .entries = log, .n = 4}, false},

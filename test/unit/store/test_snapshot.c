@@ -270,6 +270,21 @@ static void put_record(struct buf *out, const char *key_id_version)
     buf_fini(&raw);
 }
 
+/* One record with a key and a value of so many bytes. */
+static void put_long_record(struct buf *out, uint32_t key_len, uint32_t value_len)
+{
+    struct buf raw = {0};
+    buf_put_u64(&raw, 5);
+    buf_put_u64(&raw, 1);
+    buf_put_u32(&raw, key_len);
+    buf_put_u32(&raw, value_len);
+    uint8_t *both = buf_extend(&raw, key_len + value_len);
+    ck_assert_ptr_nonnull(both);
+    memset(both, 'x', key_len + value_len);
+    stream_put_block(out, 2, buf_slice(&raw));
+    buf_fini(&raw);
+}
+
 /* One block by its letter; returns how many letters that took. */
 static size_t put_word(struct buf *out, const char *word)
 {
@@ -283,12 +298,19 @@ static size_t put_word(struct buf *out, const char *word)
     case 'V': /* of a newer version, with more in it */
         stream_put_head(out, 3, SHARD, "more");
         return 1;
+    case 'Z': /* of no version */
+        stream_put_head(out, 0, SHARD, "");
+        return 1;
     case 'L': /* too long */
         stream_put_head(out, 1, SHARD, "x");
         return 1;
     case 'r': /* a record: key, id in fives, version */
         put_record(out, word + 1);
         return 4;
+    case 'R': /* the longest one, with so many bytes more of key, and of value */
+        put_long_record(out, KEY_BYTES_MAX + (uint32_t)(word[1] - '0'),
+                        VALUE_BYTES_MAX + (uint32_t)(word[2] - '0'));
+        return 3;
     case 'e': /* no record */
         stream_put_block(out, 2, slice_str(""));
         return 1;
@@ -348,6 +370,9 @@ START_TEST(a_stream_that_makes_no_sense_is_refused_though_its_checksums_are_righ
         {"Hr011", DKV_CORRUPT, false, 0},
         {"Hra10", DKV_CORRUPT, false, 0},
         {"Hra31", DKV_CORRUPT, false, 0}, /* id 15 in a snapshot of index 10 */
+        {"HR00", DKV_OK, false, 1},
+        {"HR10", DKV_CORRUPT, false, 0},
+        {"HR01", DKV_CORRUPT, false, 0},
         {"He", DKV_CORRUPT, false, 0},
         {"Hs", DKV_CORRUPT, false, 0},
         {"Hc", DKV_CORRUPT, false, 0},
@@ -362,6 +387,7 @@ START_TEST(a_stream_that_makes_no_sense_is_refused_though_its_checksums_are_righ
         {"Hu", DKV_UNSUPPORTED, false, 0},
         {"Hf", DKV_UNSUPPORTED, false, 0},
         {"V", DKV_UNSUPPORTED, false, 0},
+        {"Z", DKV_UNSUPPORTED, false, 0},
         {"L", DKV_CORRUPT, false, 0},
         {"t", DKV_CORRUPT, false, 0},
         {"ra11", DKV_CORRUPT, false, 0},
