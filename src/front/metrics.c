@@ -256,8 +256,22 @@ static void metrics_followers(struct page *p)
 
 /* ---- the node ----------------------------------------------------------------------------------------- */
 
+static void metrics_links(struct page *p)
+{
+    static const char name[] = "dkv_peer_up";
+    const struct map *map = node_map(p->node);
+    page_family(p, name, "gauge", "1: this node has a link to that one.");
+    for (uint32_t id = 1; id <= map->node_count; id++) {
+        char labels[NODE_NAME_MAX + 16];
+        if (id != node_self(p->node)) {
+            snprintf(labels, sizeof labels, ",peer=\"%s\"", map_node(map, id)->name);
+            page_sample(p, name, labels, peers_up(node_peers(p->node), id));
+        }
+    }
+}
+
 /* As smoothed by the kernel: the network alone, without the other process. */
-static void metrics_peers(struct page *p)
+static void metrics_rtts(struct page *p)
 {
     static const char name[] = "dkv_peer_rtt_seconds";
     const struct map *map = node_map(p->node);
@@ -298,7 +312,8 @@ static void metrics_node(struct page *p)
                 "Snapshots until their mark was durable: taken here, or received and installed.");
     page_durations(p, "dkv_snapshot_duration_seconds", ",op=\"take\"", &s.snapshots->taking);
     page_durations(p, "dkv_snapshot_duration_seconds", ",op=\"install\"", &s.snapshots->installing);
-    metrics_peers(p);
+    metrics_links(p);
+    metrics_rtts(p);
     metrics_drift(p, s.drift);
     page_single(p, "dkv_disk_full", "gauge",
                 "1: the disk is fuller than its floor allows, or a write found no room.",

@@ -110,12 +110,15 @@ declare -A CHANGES=() FAILOVERS=()
 for name in "${NAMES[@]}"; do
     CHANGES[$name]=$(sample "$name" dkv_raft_leader_changes_total 'shard="1"')
     FAILOVERS[$name]=$(sample "$name" dkv_failover_duration_seconds_count '')
+    [[ $(sample "$name" dkv_peer_up '') == 2 ]] || fail "$name does not tell of two links"
 done
 node_kill "$leader"
 for name in "${NAMES[@]}"; do
     if [[ $name != "$leader" ]]; then
         wait_until 20 "$name to count it" has_more "$name" dkv_raft_leader_changes_total 'shard="1"' "${CHANGES[$name]}"
         has_more "$name" dkv_failover_duration_seconds_count '' "${FAILOVERS[$name]}" || fail "$name did not time it"
+        wait_until 20 "$name to lose a link" eval "[[ \$(sample $name dkv_peer_up '') == 1 ]]"
+        [[ $(sample "$name" dkv_peer_up "peer=\"$leader\"") == 0 ]] || fail "$name tells of another one"
     fi
 done
 
