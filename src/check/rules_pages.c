@@ -207,29 +207,33 @@ static void page_check_refusal(const struct page_look *l)
     }
 }
 
+/* Only a page that certainly has every account is held against the sum. What is no number counts as 0. */
 static void page_check_sum(struct page_look *l, const struct fact_sum *sum)
 {
     struct rules *r = l->rules;
-    struct slice prefix = history_key_name(r->history, sum->prefix);
+    const struct fact_page *p = l->page;
+    bool whole = p->prefix == sum->prefix && p->from == FACTS_NONE && p->next == FACTS_NONE;
+    if (!whole || l->n == 0) { /* an empty one may be from before there were any */
+        return;
+    }
     int64_t total = 0;
-    uint32_t accounts = 0; /* none: it may be from before there were any */
+    int64_t wraps = 0; /* the true sum is total + wraps * 2^64 */
     for (uint32_t i = 0; i < l->n; i++) {
-        const struct fact *f = facts_get(r->facts, l->handles[i]);
-        if (slice_has_prefix(history_key_name(r->history, f->key), prefix)) {
-            if (f->value.kind != MODEL_NUMBER || __builtin_add_overflow(total, f->value.n, &total)) {
-                return; /* no account */
-            }
-            accounts++;
+        struct model_value value = facts_get(r->facts, l->handles[i])->value;
+        if (value.kind == MODEL_NUMBER && __builtin_add_overflow(total, value.n, &total)) {
+            wraps += value.n > 0 ? 1 : -1;
         }
     }
-    /* Only a page that certainly has every account is held against the sum. */
-    bool whole = l->page->prefix == sum->prefix && l->page->from == FACTS_NONE && l->page->next == FACTS_NONE;
-    struct buf *out =
-        whole && accounts > 0 && total != sum->total ? rules_break(r, "sum", l->page->line, 0) : NULL;
-    if (out != NULL) {
-        buf_printf(out, "the numbers under ");
-        rules_put_key(r, sum->prefix, out);
+    struct buf *out = total != sum->total || wraps != 0 ? rules_break(r, "sum", p->line, 0) : NULL;
+    if (out == NULL) {
+        return;
+    }
+    buf_put_text(out, "the numbers under ");
+    rules_put_key(r, sum->prefix, out);
+    if (wraps == 0) {
         buf_printf(out, " add up to %" PRId64 ", not %" PRId64, total, sum->total);
+    } else {
+        buf_put_text(out, " add up to more than 64 bits hold");
     }
 }
 
