@@ -123,8 +123,7 @@ static void metrics_bad_input(struct page *p, const struct tally *t)
 
 static void metrics_door(struct page *p, const struct router *r)
 {
-    page_single(p, "dkv_uptime_seconds", "gauge", "Since this process has read its data directory.",
-                router_uptime_s(r));
+    page_single(p, "dkv_uptime_seconds", "gauge", "Since this process started.", router_uptime_s(r));
     metrics_requests(p, &r->tally);
     metrics_bad_input(p, &r->tally);
     page_family(p, "dkv_read_staleness_seconds", "histogram",

@@ -125,7 +125,7 @@ uint64_t router_memory_part(const struct router *r, uint32_t part);
 /* What config.resident() says now. */
 uint64_t router_resident(const struct router *r);
 
-/* Whole seconds since router_new(). */
+/* Whole seconds since what config.now_ms() said at router_new(). */
 uint64_t router_uptime_s(const struct router *r);
 
 /* The callback fires once, after this has returned. Over NODE_PENDING_MAX calls, or for a long one over

@@ -41,7 +41,7 @@ static void dial_on_timer_closed(uv_handle_t *handle)
 {
     struct net_dial *d = handle->data;
     if (d->cb != NULL) { /* net_stop() */
-        d->cb(d->ctx, (struct dial_result){.reason = uv_strerror(UV_ECANCELED)});
+        d->cb(d->ctx, (struct dial_result){.reason = net_error_text(UV_ECANCELED)});
         d->cb = NULL;
     }
     uv_freeaddrinfo(d->found);
@@ -97,7 +97,7 @@ static void dial_finish(struct net_dial *d, struct stream *s)
     struct dial_result result = {.stream = s};
     if (s == NULL) {
         result.refused = d->error == UV_ECONNREFUSED;
-        result.reason = uv_strerror(d->error);
+        result.reason = net_error_text(d->error);
     }
     d->cb = NULL;
     dial_stop(&d->thing);
@@ -198,7 +198,8 @@ static void lookup_on_done(uv_getaddrinfo_t *req, int status, struct addrinfo *f
         uv_freeaddrinfo(found);
         return;
     }
-    dial_note(d, status);
+    dial_note(d, status == UV_ECONNREFUSED ? UV_EAI_FAIL
+                                           : status); /* a name server's refusal is not the host's */
     d->lookup = NULL;
     d->found = found;
     d->next = found;

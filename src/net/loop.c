@@ -82,6 +82,12 @@ dkv_err net_error(int result)
     return err == DKV_LOCKED ? DKV_IO : err; /* EACCES of a socket is no lock */
 }
 
+const char *net_error_text(int error)
+{
+    bool is_errno = error > UV_EAI_ADDRFAMILY; /* the first of libuv's own numbers */
+    return is_errno ? strerror(-error) : uv_strerror(error);
+}
+
 static void net_on_prepare(uv_prepare_t *handle)
 {
     struct net *n = handle->data;

@@ -88,6 +88,9 @@ void net_thing_drop(struct net_thing *t);
 /* The error for a result of libuv, which is a negated errno. */
 dkv_err net_error(int result);
 
+/* A few words for an error of libuv; static, which those of uv_strerror() are not always. */
+const char *net_error_text(int error);
+
 /* jobs.c. They outlive net_stop(): close them when the loop has ended, and run that once more. */
 void jobs_init(struct net_jobs *j, uv_loop_t *loop);
 void jobs_close(struct net_jobs *j);

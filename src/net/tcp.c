@@ -104,7 +104,7 @@ void tcp_close(struct tcp *t, dkv_err err)
 static void tcp_break(struct tcp *t, int error)
 {
     if (t->state != TCP_STATE_CLOSING) {
-        t->stream.broken = uv_strerror(error);
+        t->stream.broken = net_error_text(error);
         tcp_close(t, net_error(error));
     }
 }

@@ -104,7 +104,7 @@ static void dialed_on_close(struct stream *s, dkv_err err)
             log_info("event=link node=%s up=0 reason=\"%s\"", d->name, d->reason);
             p->config.on_link(p->config.ctx, d->node, false);
         }
-    } else if (!p->closing) {
+    } else if (!p->closing && d->retry_ms > 0) { /* 0: peers_rehello(), which is no failure */
         dialed_note_failure(d, d->reason);
     }
     peers_stream_gone(p);
@@ -237,7 +237,9 @@ static void dialed_on_data(struct stream *s, struct slice bytes)
         err = DKV_TOO_LARGE;
     }
     if (err != DKV_OK && d->state != DIALED_CLOSING) {
-        dialed_refuse(d, err == DKV_NO_MEMORY ? err_text(err) : "what answers is no peer port of dkv");
+        /* The first bytes of another protocol, read as the length of a frame, are far too many. */
+        bool foreign = d->state == DIALED_GREETING && err == DKV_TOO_LARGE;
+        dialed_refuse(d, foreign ? "what answers is no peer port of dkv" : err_text(err));
     }
 }
 

@@ -219,7 +219,7 @@ void node_on_hello(void *ctx, const struct peer_identity *who, struct handshake 
     case JOIN_OTHER_CLUSTER:
         peers_answer(
             n->peers, h, DKV_REFUSED, false,
-            slice_str("this node belongs to another cluster (--initial-cluster, --shards, --replicas, "
+            slice_str("the two nodes are of different clusters (--initial-cluster, --shards, --replicas, "
                       "--vnodes and --cluster-token must be the same on all nodes)"));
         break;
     case JOIN_UNKNOWN_NODE:

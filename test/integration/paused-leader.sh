@@ -29,10 +29,6 @@ answers_are_there() {
     done
 }
 
-tells_of_pause() { # NAME LINES: of its log that are older
-    grep -qE 'warn event=stalled ms=([2-9]|[0-9]{2,})[0-9]{3} ' <(tail -n "+$(($2 + 1))" "$DIR/$1.log")
-}
-
 [[ ${#key} == 7 ]] || fail "ask() is made for keys of 7 bytes"
 for round in 1 2 3; do
     old=$(leader_of "$key")
@@ -59,7 +55,7 @@ for round in 1 2 3; do
     stale=$(grep -alE "old|new-[^$round]" "$DIR"/answer.* | wc -l) || true
     [[ $stale == 0 ]] || fail "$old answered $stale of 16 gets with an old value after new-$round was acknowledged"
     ((new > 0)) || fail "$old answered no get with the value"
-    wait_until 10 "$old to tell of its pause" tells_of_pause "$old" "$lines"
+    wait_until 10 "$old to tell of its pause" logged_since "$old" "$lines" 'warn event=stalled ms=([2-9]|[0-9]{2,})[0-9]{3} '
     say "round $round: $old paused, successor wrote after $took ms; 16 gets at $old: $new new, $((16 - new)) errors, 0 old"
 done
 

@@ -441,6 +441,8 @@ expect_logged() { # NAME TEXT
     wait_until 10 "the log of $1 to say $2" grep -qsF -- "$2" "$DIR/$1.log"
 }
 
+logged_since() { grep -qE -- "$3" <(tail -n "+$(($2 + 1))" "$DIR/$1.log"); } # NAME LINES PATTERN: behind so many lines
+
 times_logged() { grep -c "event=$2" "$DIR/$1.log" || (($? == 1)); } # NAME EVENT; 0 is an answer, no log is none
 
 # A put to every shard.

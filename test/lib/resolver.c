@@ -2,6 +2,7 @@
 #include "resolver.h"
 
 #include <dlfcn.h>
+#include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
 #include <string.h>
@@ -51,6 +52,10 @@ int getaddrinfo(const char *node, const char *service, const struct addrinfo *wa
     }
     if (node != NULL && strcmp(node, NO_NAME) == 0) {
         return EAI_NONAME;
+    }
+    if (node != NULL && strcmp(node, DOWN_NAME) == 0) {
+        errno = ECONNREFUSED;
+        return EAI_SYSTEM;
     }
     if (node != NULL && strcmp(node, TWO_NAME) == 0) {
         int rc = resolve("127.0.0.1", service, want, found);

@@ -104,6 +104,7 @@ static void on_dial_failed(void *ctx, struct dial_result result)
     net_stop(net);
 }
 
+/* reason: NULL if it depends on the machine's resolver. */
 static void dial_nobody(const struct address *to, uint64_t timeout_ms, bool refused, const char *reason)
 {
     failed_dials = 0;
@@ -112,14 +113,17 @@ static void dial_nobody(const struct address *to, uint64_t timeout_ms, bool refu
     net_run(net);
     ck_assert_int_eq(failed_dials, 1);
     ck_assert_int_eq(failure.refused, refused);
-    ck_assert_str_eq(failure.reason, reason);
+    ck_assert_ptr_nonnull(failure.reason);
+    if (reason != NULL) {
+        ck_assert_str_eq(failure.reason, reason);
+    }
 }
 
 START_TEST(a_refused_dial_is_told_once_and_as_such)
 {
     struct address nobody;
     fixture_port(&nobody);
-    dial_nobody(&nobody, 5000, true, "connection refused");
+    dial_nobody(&nobody, 5000, true, strerror(ECONNREFUSED));
 }
 END_TEST
 
@@ -128,14 +132,21 @@ START_TEST(every_address_of_a_name_must_refuse)
     struct address nobody;
     fixture_port(&nobody);
     snprintf(nobody.host, sizeof nobody.host, "localhost");
-    dial_nobody(&nobody, 5000, true, "connection refused");
+    dial_nobody(&nobody, 5000, true, strerror(ECONNREFUSED));
 }
 END_TEST
 
 START_TEST(a_bad_name_is_a_failed_dial)
 {
-    struct address bad = {.host = "not a..name", .port = 1};
-    dial_nobody(&bad, 1000, false, "unknown node or service");
+    static const struct {
+        struct address to;
+        const char *reason;
+    } cases[] = {
+        {{"not a..name", 1}, NULL},
+        {{NO_NAME, 1}, "unknown node or service"},
+        {{DOWN_NAME, 1}, "permanent failure"}, /* and no refusal by whom we call */
+    };
+    dial_nobody(&cases[_i].to, 1000, false, cases[_i].reason);
 }
 END_TEST
 
@@ -174,11 +185,12 @@ START_TEST(a_name_nobody_answers_for_does_not_keep_others_waiting)
 END_TEST
 
 /* A socket that listens and never accepts, its backlog full: the kernel drops further calls. */
-static int deaf_listener(struct address *a, int *callers, int n)
+static int deaf_listener(const char *host, struct address *a, int *callers, int n)
 {
     fixture_port(a);
+    snprintf(a->host, sizeof a->host, "%s", host);
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(a->port)};
-    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    ck_assert_int_eq(inet_pton(AF_INET, host, &to.sin_addr), 1);
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     ck_assert_int_eq(bind(fd, (struct sockaddr *)&to, sizeof to), 0);
     ck_assert_int_eq(listen(fd, 0), 0);
@@ -201,8 +213,8 @@ START_TEST(a_dial_nobody_answers_is_given_up)
 {
     int callers[4];
     struct address deaf;
-    int fd = deaf_listener(&deaf, callers, 4);
-    dial_nobody(&deaf, 20, false, "connection timed out");
+    int fd = deaf_listener("127.0.0.1", &deaf, callers, 4);
+    dial_nobody(&deaf, 20, false, strerror(ETIMEDOUT));
     deaf_close(fd, callers, 4);
 }
 END_TEST
@@ -211,8 +223,8 @@ START_TEST(an_address_that_refuses_tells_nothing_of_a_silent_one)
 {
     int callers[4];
     struct address deaf;
-    int fd = deaf_listener(&deaf, callers, 4);
-    dial_nobody(&(struct address){TWO_NAME, deaf.port}, 200, false, "connection timed out");
+    int fd = deaf_listener(_i == 0 ? "127.0.0.1" : "127.0.0.2", &deaf, callers, 4);
+    dial_nobody(&(struct address){TWO_NAME, deaf.port}, 200, false, strerror(ETIMEDOUT));
     deaf_close(fd, callers, 4);
 }
 END_TEST
@@ -230,7 +242,7 @@ START_TEST(a_silent_address_does_not_hide_the_next_one)
     struct address deaf;
     struct net_listener *second;
     bool is_second = false;
-    int fd = deaf_listener(&deaf, callers, 4);
+    int fd = deaf_listener("127.0.0.1", &deaf, callers, 4);
     ck_assert_int_eq(net_listen(net, &(struct address){"127.0.0.2", deaf.port}, on_accept, NULL, &second),
                      DKV_OK);
     ck_assert_int_eq(net_dial(net, &(struct address){TWO_NAME, deaf.port}, 500, stop_when_dialed, &is_second),
@@ -253,7 +265,7 @@ START_TEST(a_dial_under_way_at_the_stop_is_told)
 {
     int callers[4];
     struct address deaf;
-    int fd = deaf_listener(&deaf, callers, 4);
+    int fd = deaf_listener("127.0.0.1", &deaf, callers, 4);
     failed_dials = 0;
     ck_assert_int_eq(net_dial(net, &deaf, 60000, on_dial_failed, NULL), DKV_OK);
     ck_assert_int_eq(net_dial(net, &(struct address){"localhost", 1}, 60000, on_dial_failed, NULL), DKV_OK);
@@ -376,7 +388,7 @@ START_TEST(no_memory_neither_listens_nor_dials)
     failed_dials = 0;
     net_run(net);
     ck_assert_int_eq(failed_dials, 1);
-    ck_assert_str_eq(failure.reason, "not enough memory");
+    ck_assert_str_eq(failure.reason, strerror(ENOMEM));
 }
 END_TEST
 
@@ -389,11 +401,11 @@ Suite *dial_suite(void)
     tcase_add_test(t, a_name_is_resolved);
     tcase_add_test(t, a_refused_dial_is_told_once_and_as_such);
     tcase_add_test(t, every_address_of_a_name_must_refuse);
-    tcase_add_test(t, a_bad_name_is_a_failed_dial);
+    tcase_add_loop_test(t, a_bad_name_is_a_failed_dial, 0, 3);
     tcase_add_test(t, a_lookup_may_take_longer_than_a_dial);
     tcase_add_test(t, a_name_nobody_answers_for_does_not_keep_others_waiting);
     tcase_add_test(t, a_dial_nobody_answers_is_given_up);
-    tcase_add_test(t, an_address_that_refuses_tells_nothing_of_a_silent_one);
+    tcase_add_loop_test(t, an_address_that_refuses_tells_nothing_of_a_silent_one, 0, 2);
     tcase_add_test(t, a_silent_address_does_not_hide_the_next_one);
     tcase_add_test(t, a_port_in_use_is_not_taken_at_another_address_of_the_name);
     tcase_add_test(t, a_dial_under_way_at_the_stop_is_told);

@@ -5,6 +5,7 @@
 #include "lib/asserts.h"
 #include "net/net_internal.h"
 
+#include <errno.h>
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -308,7 +309,7 @@ START_TEST(a_dialed_stream_breaks_when_the_other_end_takes_nothing)
     ck_assert_int_eq(client.closed, 1);
     ck_assert_int_ne(client.err, DKV_OK);
     ck_assert_int_ne(client.err, DKV_CANCELED);
-    ck_assert_pstr_eq(client.broken, "connection timed out");
+    ck_assert_pstr_eq(client.broken, strerror(ETIMEDOUT));
 }
 END_TEST
 

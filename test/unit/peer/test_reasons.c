@@ -99,6 +99,17 @@ START_TEST(a_refusal_is_told)
 }
 END_TEST
 
+START_TEST(to_greet_anew_is_no_failure)
+{
+    struct stranger s = {0};
+    fail_dials_for(UNREACHABLE_AFTER_MS);
+    stranger_answer(&w, &w.n1, &s);
+    peers_rehello(w.n1.peers);
+    stranger_forget(&s);
+    ck_assert_str_eq(caught_text(), "");
+}
+END_TEST
+
 /* The end of either connection takes the link down. */
 START_TEST(a_link_that_breaks_says_what_the_system_said)
 {
@@ -122,6 +133,7 @@ Suite *reasons_suite(void)
     tcase_add_test(t, after_a_link_was_up_the_time_counts_anew);
     tcase_add_loop_test(t, what_takes_the_call_and_is_no_node_is_told, 0, 2);
     tcase_add_test(t, a_refusal_is_told);
+    tcase_add_test(t, to_greet_anew_is_no_failure);
     tcase_add_loop_test(t, a_link_that_breaks_says_what_the_system_said, 0, 2);
     suite_add_tcase(s, t);
     return s;

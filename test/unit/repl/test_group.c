@@ -406,6 +406,7 @@ START_TEST(saved_state_that_contradicts_itself_is_refused)
     static const uint8_t members[] = {1, 1, 1, 0, 0, 0, 0, 0, 0, 0, 1};
     struct entry good[] = {{.term = 1, .type = ENTRY_CHANGE, .data = {members, sizeof(members)}},
                            {.term = 3, .type = ENTRY_COMMAND, .data = {0}}};
+    struct entry early[] = {good[0], {.term = 1, .type = ENTRY_COMMAND}};
     struct entry falling[] = {{.term = 2, .type = ENTRY_CHANGE, .data = {members, sizeof(members)}},
                               {.term = 1, .type = ENTRY_COMMAND, .data = {0}}};
     struct entry headless[] = {{.term = 1, .type = ENTRY_COMMAND, .data = {0}}};
@@ -418,7 +419,7 @@ START_TEST(saved_state_that_contradicts_itself_is_refused)
         {{.term = 0}, true},
         {{.term = 1}, true},
         {{.term = 0, .entries = good, .n = 1}, true},
-        {{.term = 0, .entries = good, .n = 2}, false},    /* only the very first batch may lack its term, */
+        {{.term = 0, .entries = early, .n = 2}, false},   /* only the very first batch may lack its term, */
         {{.term = 0, .entries = falling, .n = 1}, false}, /* and that is of term 1 */
         {{.term = 1, .entries = falling, .n = 1}, false},
         {{.term = 2, .entries = good, .n = 2}, false},

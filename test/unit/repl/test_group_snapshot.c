@@ -549,7 +549,7 @@ START_TEST(a_saved_snapshot_that_contradicts_the_rest_is_refused)
         {"ends before it", {.term = 3, .snapshot = s, .first = 1, .entries = log, .n = 1}, false},
         {"empty before it", {.term = 3, .snapshot = s, .first = 2}, false},
         {"term too low", {.term = 1, .snapshot = s, .first = 3}, false},
-        {"no term of its own", {.snapshot = s, .first = 3, .entries = log + 2, .n = 1}, false},
+        {"no term of its own", {.snapshot = {1, 1, 1, members, {0}}, .entries = log, .n = 1}, false},
         {"commit beyond", {.term = 3, .commit = 3, .snapshot = s, .first = 3}, false},
         {"terms fall", {.term = 3, .snapshot = s, .first = 3, .entries = log + 1, .n = 1}, true},
         {"terms fall more", {.term = 3, .snapshot = s, .first = 3, .entries = log, .n = 1}, false},
