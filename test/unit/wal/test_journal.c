@@ -505,6 +505,17 @@ START_TEST(of_two_writes_that_fail_together_one_is_told)
 }
 END_TEST
 
+START_TEST(no_room_for_a_file_is_borne_but_not_for_a_write_to_it)
+{
+    rig_must_open(&rig);
+    rig_entries(&rig, 0, 1, 1, 2500);
+    rig_turn(&rig);
+    memdisk_fail_write(rig.disk, 1 + (unsigned)_i, DKV_NO_SPACE); /* the batch, the next segment, its head */
+    rig_drain(&rig);
+    ck_assert_uint_eq(rig.failures, _i == 1);
+}
+END_TEST
+
 /* One entry after the other on a full disk, until nothing becomes durable any more; returns how many were
  * put.
  */
@@ -764,6 +775,7 @@ Suite *journal_suite(void)
     tcase_add_test(t, of_two_writes_that_fail_together_one_is_told);
     tcase_add_test(t, without_room_for_a_segment_batches_wait_until_there_is);
     tcase_add_loop_test(t, who_stops_putting_entries_when_it_is_crowded_has_room_for_votes, 0, 2);
+    tcase_add_loop_test(t, no_room_for_a_file_is_borne_but_not_for_a_write_to_it, 0, 2);
     tcase_add_test(t, closing_does_not_wait_for_room);
     tcase_add_test(t, which_write_is_on_its_way_can_be_seen);
     tcase_add_test(t, a_failed_start_is_told_by_its_callback);
