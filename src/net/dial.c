@@ -198,8 +198,8 @@ static void lookup_on_done(uv_getaddrinfo_t *req, int status, struct addrinfo *f
         uv_freeaddrinfo(found);
         return;
     }
-    dial_note(d, status == UV_ECONNREFUSED ? UV_EAI_FAIL
-                                           : status); /* a name server's refusal is not the host's */
+    /* A name server's refusal is not the host's. */
+    dial_note(d, status == UV_ECONNREFUSED ? UV_EAI_FAIL : status);
     d->lookup = NULL;
     d->found = found;
     d->next = found;

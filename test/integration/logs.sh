@@ -50,11 +50,11 @@ lines=$(wc -l <"$log")
 large() { head -c 1000000 /dev/zero | tr '\0' v; }
 put_large() { ctl put "$nasty" - < <(large) >/dev/null; }
 slow='Z warn event=slow_request op=put outcome="ok" ms=[0-9.]+ proto=native shard=[12] .*commit_ms='
-told() { put_large && tail -n "+$lines" "$log" | grep -qE "$slow"; }
+told() { put_large && logged_since n1 "$lines" "$slow"; }
 wait_until 20 "a slow put" told
 tail -n "+$((lines + 1))" "$log" | grep -F event=slow_request | head -1 |
     grep -qF 'key="a\"\x0a2026-01-01T00:00:00.000Z error event=fatal \x1b[31m\xff"' || fail "its key looks otherwise"
-! tail -n "+$((lines + 1))" "$log" | grep -F 'event=request' || fail "there is a line for each request still"
+! logged_since n1 "$lines" event=request || fail "there is a line for each request still"
 ! grep -F '[31m' "$log" | grep -q $'\e' || fail "an escape reached the log"
 ! grep -E '^[^{]*error event=fatal' "$log" | grep -vF event=slow_request || fail "a key forged an event"
 
