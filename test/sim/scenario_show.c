@@ -1,5 +1,6 @@
 /* scenario_show.c - commands that let time go by, and those that say what there is. */
 #include "front/info.h"
+#include "shard/balance.h"
 #include "shard/drift.h"
 #include "shard/snapshots_internal.h"
 #include "sim/oracle.h"
@@ -26,7 +27,8 @@ void scenario_say(struct scenario *s, const char *format, ...)
 static const char *lacks(struct scenario *s, const struct map_shard *shard)
 {
     struct world *w = s->sim.world;
-    if (world_leader(w, shard->id) == 0) {
+    struct replica *leader = world_replica(w, world_leader(w, shard->id), shard->id);
+    if (leader == NULL) {
         return "no leader";
     }
     for (uint32_t i = 0; i < shard->replica_count; i++) {
@@ -39,6 +41,9 @@ static const char *lacks(struct scenario *s, const struct map_shard *shard)
         }
         if (!group_members(replica_group(r), &m, &index) || members_voters(&m) != shard->replica_count) {
             return "a replica does not vote yet";
+        }
+        if (r != leader && !balance_is_close(leader, replica_self(r), BALANCE_CLOSE)) {
+            return "the leader takes a replica to be far behind";
         }
     }
     return NULL;
