@@ -24,7 +24,7 @@ EXTRA_DIST = autogen.sh README.md ARCHITECTURE.md PROTOCOL.md CONTRIBUTING.md CH
     .ci/run .clang-format .clang-tidy .shellcheckrc test/.clang-tidy \
     doc/notes/backpressure.md doc/notes/bench.md doc/notes/faults.md doc/notes/http-library.md doc/notes/raft-library.md \
     doc/notes/platforms.md doc/notes/store.md doc/notes/tuning.md \
-    scripts/bench scripts/check-all scripts/check-headers scripts/check-layers scripts/count-exactly \
+    scripts/bench scripts/catch-up scripts/check-all scripts/check-headers scripts/check-layers scripts/count-exactly \
     scripts/expire-many scripts/failover scripts/flood-disk scripts/flood-memory scripts/quickstart \
     scripts/raft-debug scripts/rolling-restart scripts/scan-memory scripts/setup scripts/simulate scripts/slow-follower \
     scripts/soak scripts/test scripts/test-docker scripts/chaos \

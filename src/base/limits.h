@@ -158,7 +158,8 @@
 #define SNAPSHOT_TAKES_BYTES        (32u << 20)  /* no further one begins when their states take so much */
 #define SNAPSHOT_TAKE_BYTES_PER_MS  (128u << 10) /* written no faster, for the journal's sake, */
 #define SNAPSHOT_CALM_BYTES_PER_MS  (1u << 10)   /* nor slower, whatever a backup asks for */
-#define SNAPSHOT_PIECE_BYTES        (512u << 10) /* of one answer to a follower that fetches */
+#define SNAPSHOT_PIECE_BYTES        (512u << 10) /* of one frame to a follower that fetches, */
+#define SNAPSHOT_PIPELINE_MAX       8u           /* and so many of them under way at most */
 #define SNAPSHOT_FETCH_BYTES_PER_MS (64u << 10)  /* fetched no faster: other groups go on */
 #define SNAPSHOT_FETCH_RETRY_MS     1000u        /* a question without an answer is asked again */
 #define SNAPSHOT_FETCH_STALL_MS     30000u       /* one without progress is given up; */

@@ -19,8 +19,8 @@ enum frame_kind {
     FRAME_REQUEST = 7,     /* body: a forwarded request of proto/native.h */
     FRAME_REPLY = 8,       /* body: its reply; id as in the request */
     FRAME_MAP = 9,         /* body: an encoded cluster map, out of group 0's log */
-    FRAME_FETCH = 10,      /* give me that piece of that snapshot's file */
-    FRAME_PIECE = 11,      /* here it is, or there is no such file */
+    FRAME_FETCH = 10,      /* give me that part of that snapshot's file */
+    FRAME_PIECE = 11,      /* here is some of it, or there is no such file */
     FRAME_HASH = 12,       /* what a replica's state hashes to (shard/drift.h) */
     FRAME_REBUILD = 13,    /* a replica in doubt asks for a snapshot */
     FRAME_OFFER = 14,      /* body: a message of repl/message.h, of kind snapshot: fetch this one */

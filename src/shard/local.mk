@@ -43,6 +43,8 @@ libshard_a_SOURCES = \
 	src/shard/node_start.c \
 	src/shard/node_stats.c \
 	src/shard/node_stats.h \
+	src/shard/pipeline.c \
+	src/shard/pipeline.h \
 	src/shard/reconcile.c \
 	src/shard/reconcile.h \
 	src/shard/replica.c \

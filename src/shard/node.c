@@ -167,7 +167,7 @@ void node_on_frame(void *ctx, uint32_t from, const struct frame *f)
         snapshots_fetch(n->snapshots, from, f->id, f->body, node_now(n));
         break;
     case FRAME_PIECE:
-        snapshots_piece(n->snapshots, from, f->body, node_now(n));
+        snapshots_piece(n->snapshots, from, f->id, f->body, node_now(n));
         break;
     case FRAME_HASH:
         drift_on_hash(n->drifts, from, f->body);

@@ -3,8 +3,9 @@
  * Happy path, in steps:
  *   1. fetch_offered     the replica needs it: the offer waits for those that came before it; then a job
  *                        makes a temporary file (fetch_next)
- *   2. fetch_ask         the node that offered it is asked for the piece behind what is there
- *   3. fetch_piece       a job appends it; at its end 2 again, no faster than the pace allows
+ *   2. fetch_ask         the node that offered it is asked for one piece more, as often as the pipeline has
+ *                        room (pipeline.h) and the pace allows
+ *   3. fetch_piece       they come in order; a job appends all that wait (fetch_write), and 2 goes on
  *   4. fetch_load_work   all is there and has the hash that was offered: a job publishes the file, reads it
  *                        back and builds the state from it
  *   5. fetch_on_loaded   the group hears of it; on its INSTALL effect the replica takes the state over and
@@ -15,7 +16,7 @@
  * What can go wrong: (1) by then it is not needed, or its node is down: passed over; (2) no answer, or the
  * link is down: asked again every second, at the same offset, of whoever offers the very same file last, and
  * given up after SNAPSHOT_FETCH_STALL_MS, or sooner for another (fetch_gives_way); the answer is only slow:
- * the question keeps its number, and is not answered twice (fetch_renumber); the file is gone there: given
+ * the question keeps its number, and is not answered twice (fetch_ask); the file is gone there: given
  * up, the next offer begins anew; (3) the disk fails or is full: given up, and tried again after a pause; (4)
  * the hash or the content is not what it has to be: thrown away, counted and fetched anew; (any) the leader
  * changed and offers another file, or the replica got on without it: given up; (4 to 6) the process ends
@@ -27,6 +28,7 @@
  * until it is as far as the replica, and then takes the place of its state (fetch_mend). */
 #include "shard/snapshots_internal.h"
 
+#include "base/deadline.h"
 #include "base/log.h"
 
 static void fetch_move(struct fetch *f, enum fetch_state to)
@@ -89,12 +91,11 @@ static bool fetch_is_wanted(const struct fetch *f)
     return group_wants_snapshot(replica_group(f->replica), &m);
 }
 
-/* What is asked from now on is another question. A question that is only repeated gets no second answer: on a
- * narrow link each piece would wait behind the copies of the one before, be asked for more often than that
- * one, and soon none would arrive in time. */
-static void fetch_renumber(struct snapshots *s)
+static void fetch_free_bufs(struct fetch *f)
 {
-    s->question++;
+    buf_fini(&f->arrived);
+    buf_fini(&f->writing);
+    buf_fini(&f->offer);
 }
 
 /* ---- giving up ---------------------------------------------------------------------------------------- */
@@ -112,8 +113,7 @@ static void fetch_undo_work(struct job *job)
 static void fetch_on_undone(struct snapshot_job *j)
 {
     struct fetch *f = fetch_of(j);
-    buf_fini(&f->piece);
-    buf_fini(&f->offer);
+    fetch_free_bufs(f);
     fetch_move(f, FETCH_IDLE);
 }
 
@@ -133,6 +133,18 @@ static void fetch_undo(struct snapshots *s, dkv_err err, const char *why)
     }
     fetch_move(f, FETCH_UNDOING);
     snapshots_submit(s, &f->job, fetch_undo_work, fetch_on_undone);
+}
+
+static bool fetch_takes_pieces(const struct fetch *f)
+{
+    return f->state == FETCH_ASKING || f->state == FETCH_WRITING;
+}
+
+/* As fetch_undo(), while it takes pieces: in the first turn in which no job writes. */
+static void fetch_quit(struct fetch *f, dkv_err err, const char *why)
+{
+    f->quit = why;
+    f->quit_err = err;
 }
 
 /* ---- installing --------------------------------------------------------------------------------------- */
@@ -231,8 +243,7 @@ void fetch_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
         return;
     }
     fetch_move(f, FETCH_IDLE);
-    buf_fini(&f->piece);
-    buf_fini(&f->offer);
+    fetch_free_bufs(f);
     if (f->replica == NULL) {
         return; /* the node is closing */
     }
@@ -272,7 +283,7 @@ static void fetch_whole(struct snapshots *s)
 static void fetch_write_work(struct job *job)
 {
     struct fetch *f = fetch_of(CONTAINER(job, struct snapshot_job, job));
-    f->err = snapfile_append(&f->file, buf_slice(&f->piece));
+    f->err = buf_ok(&f->writing) ? snapfile_append(&f->file, buf_slice(&f->writing)) : DKV_NO_MEMORY;
 }
 
 static void fetch_on_written(struct snapshot_job *j)
@@ -288,14 +299,24 @@ static void fetch_on_written(struct snapshot_job *j)
         fetch_whole(s);
     } else {
         fetch_move(f, FETCH_ASKING);
-        f->ask_ms = f->not_before;
     }
+}
+
+static void fetch_write(struct snapshots *s)
+{
+    struct fetch *f = &s->fetch;
+    struct buf written = f->writing;
+    f->writing = f->arrived;
+    f->arrived = written;
+    buf_reset(&f->arrived);
+    fetch_move(f, FETCH_WRITING);
+    snapshots_submit(s, &f->job, fetch_write_work, fetch_on_written);
 }
 
 static bool fetch_awaits(const struct fetch *f, uint32_t from, const struct snapshot_piece *p)
 {
-    return f->state == FETCH_ASKING && from == f->source && p->group == f->id.group &&
-           p->index == f->id.index;
+    return fetch_takes_pieces(f) && f->pipeline.received < f->words.bytes && from == f->source &&
+           p->group == f->id.group && p->index == f->id.index;
 }
 
 void fetch_piece(struct snapshots *s, uint32_t from, const struct snapshot_piece *p, uint64_t now_ms)
@@ -305,42 +326,58 @@ void fetch_piece(struct snapshots *s, uint32_t from, const struct snapshot_piece
         return; /* a late answer to what was asked twice, or given up */
     }
     if (!p->found) {
-        fetch_undo(s, DKV_OK, "the file is gone there");
+        fetch_quit(f, DKV_OK, "the file is gone there");
         return;
     }
-    if (p->offset != f->file.bytes) {
+    if (p->offset != f->pipeline.received || p->offset + p->data.len > pipeline_end(&f->pipeline)) {
         return;
     }
     if (p->bytes != f->words.bytes) {
-        fetch_undo(s, DKV_CORRUPT, "another size than was offered");
+        fetch_quit(f, DKV_CORRUPT, "another size than was offered");
         return;
     }
-    buf_reset(&f->piece);
-    buf_put(&f->piece, p->data);
-    fetch_renumber(s);
-    if (!buf_ok(&f->piece)) {
-        return; /* asked for again after a while */
+    buf_put(&f->arrived, p->data);
+    pipeline_receive(&f->pipeline, p->data.len, p->number == s->question, now_ms);
+    if (p->number == 0) {
+        pipeline_reset(&f->pipeline); /* of a program that answers a question once, however short the piece */
     }
     node_count_move(s->node, f->id.group, p->data.len);
     f->progress_ms = now_ms;
-    f->not_before = now_ms + p->data.len / SNAPSHOT_FETCH_BYTES_PER_MS;
-    fetch_move(f, FETCH_WRITING);
-    snapshots_submit(s, &f->job, fetch_write_work, fetch_on_written);
 }
 
+/* When one piece more may be asked for; UINT64_MAX: not before one has come, if ever. */
+static uint64_t fetch_more_ms(const struct fetch *f)
+{
+    bool may = pipeline_has_room(&f->pipeline) && pipeline_end(&f->pipeline) < f->words.bytes;
+    return may ? f->not_before : UINT64_MAX;
+}
+
+static uint64_t fetch_ask_ms(const struct fetch *f)
+{
+    return deadline_earlier(fetch_more_ms(f), f->pipeline.n > 0 ? f->repeat_ms : UINT64_MAX);
+}
+
+/* The question is for all that is under way, and keeps its number as long as anything is. So no piece is sent
+ * twice: on a narrow link each would wait behind the copies of the one before, be asked for more often than
+ * that one, and soon none would arrive in time. */
 static void fetch_ask(struct snapshots *s, uint64_t now_ms)
 {
     struct fetch *f = &s->fetch;
     struct buf body = {0};
-    uint64_t left = f->words.bytes - f->file.bytes;
-    uint32_t piece = s->node->config.piece_bytes;
+    s->question += f->pipeline.n == 0;
+    if (now_ms >= fetch_more_ms(f)) {
+        uint64_t left = f->words.bytes - pipeline_end(&f->pipeline);
+        uint32_t bytes = left < s->node->config.piece_bytes ? (uint32_t)left : s->node->config.piece_bytes;
+        pipeline_ask(&f->pipeline, bytes, now_ms);
+        f->not_before = now_ms + bytes / SNAPSHOT_FETCH_BYTES_PER_MS;
+    }
     struct snapshot_fetch question = {
         .id = f->id,
         .hash = f->words.hash,
-        .offset = f->file.bytes,
-        .length = left < piece ? (uint32_t)left : piece,
+        .offset = f->pipeline.received,
+        .length = (uint32_t)(pipeline_end(&f->pipeline) - f->pipeline.received),
     };
-    f->ask_ms = now_ms + SNAPSHOT_FETCH_RETRY_MS;
+    f->repeat_ms = now_ms + SNAPSHOT_FETCH_RETRY_MS;
     snapshot_fetch_encode(&question, &body);
     struct frame frame = {.kind = FRAME_FETCH, .id = s->question};
     node_send(s->node, f->source, frame, &body, true); /* lost: asked again */
@@ -349,7 +386,7 @@ static void fetch_ask(struct snapshots *s, uint64_t now_ms)
 void fetch_unheard(struct snapshots *s, uint32_t node)
 {
     if (node == s->fetch.source) {
-        fetch_renumber(s);
+        pipeline_reset(&s->fetch.pipeline);
     }
 }
 
@@ -370,7 +407,6 @@ static void fetch_on_created(struct snapshot_job *j)
         return;
     }
     fetch_move(f, FETCH_ASKING);
-    f->ask_ms = f->not_before;
 }
 
 /* m: what o says. Takes the bytes of o over, unless there is no room. */
@@ -398,6 +434,7 @@ static void fetch_begin(struct snapshots *s, struct replica *r, struct offer *o,
         .words = words,
         .term = m->term,
         .source = o->from,
+        .pipeline = {.slow_ms = s->node->config.election_ms / 3}, /* heartbeats may wait behind two */
         .began_ms = now_ms,
         .not_before = f->not_before,
         .progress_ms = now_ms,
@@ -406,7 +443,6 @@ static void fetch_begin(struct snapshots *s, struct replica *r, struct offer *o,
     log_info("event=snapshot_fetch shard=%u index=%llu bytes=%llu from=%u", f->id.group,
              (unsigned long long)f->id.index, (unsigned long long)words.bytes, f->source);
     take_cancel(s, f->id.group);
-    fetch_renumber(s);
     fetch_move(f, FETCH_CREATING);
     snapshots_submit(s, &f->job, fetch_create_work, fetch_on_created);
 }
@@ -432,7 +468,7 @@ static void fetch_renew(struct snapshots *s, uint32_t from, const struct message
     f->term = m->term;
     if (from != f->source) {
         f->source = from;
-        fetch_renumber(s); /* what the former one answers is passed over, and it may be asked again later */
+        pipeline_reset(&f->pipeline); /* what the former one answers is passed over */
     }
 }
 
@@ -442,7 +478,7 @@ static bool fetch_gives_way(const struct snapshots *s, uint32_t group, const str
                             uint64_t now_ms)
 {
     const struct fetch *f = &s->fetch;
-    if (f->state != FETCH_ASKING) {
+    if (!fetch_takes_pieces(f)) {
         return false; /* soon enough */
     }
     if (f->repair && f->id.group == group) {
@@ -507,7 +543,7 @@ void fetch_offered(struct snapshots *s, struct replica *r, uint32_t from, const 
         return;
     }
     if (fetch_gives_way(s, group, m, now_ms)) {
-        fetch_undo(s, DKV_OK, "another one is offered");
+        fetch_quit(f, DKV_OK, "another one is offered");
     }
 }
 
@@ -527,6 +563,25 @@ void fetch_repair(struct snapshots *s, struct replica *r, uint32_t from, const s
 
 /* ---- turns -------------------------------------------------------------------------------------------- */
 
+/* No job is at work. The question goes first, and travels while the next job writes. */
+static void fetch_go_on(struct snapshots *s, uint64_t now_ms)
+{
+    struct fetch *f = &s->fetch;
+    bool is_due = now_ms >= fetch_ask_ms(f);
+    if (f->quit != NULL) {
+        fetch_undo(s, f->quit_err, f->quit);
+    } else if (is_due && now_ms - f->progress_ms >= SNAPSHOT_FETCH_STALL_MS) {
+        fetch_undo(s, DKV_OK, "nothing comes any more"); /* the next offer may be another node's */
+    } else if (is_due && !fetch_is_wanted(f)) {
+        fetch_undo(s, DKV_OK, "not needed any more");
+    } else if (is_due) {
+        fetch_ask(s, now_ms);
+    }
+    if (f->state == FETCH_ASKING && f->pipeline.received > f->file.bytes) {
+        fetch_write(s);
+    }
+}
+
 void fetch_turn(struct snapshots *s, uint64_t now_ms)
 {
     struct fetch *f = &s->fetch;
@@ -534,14 +589,8 @@ void fetch_turn(struct snapshots *s, uint64_t now_ms)
         fetch_whole(s);
     } else if (f->state == FETCH_MENDING) {
         fetch_mend(s);
-    } else if (f->state == FETCH_ASKING && now_ms >= f->ask_ms) {
-        if (now_ms - f->progress_ms >= SNAPSHOT_FETCH_STALL_MS) {
-            fetch_undo(s, DKV_OK, "nothing comes any more"); /* the next offer may be another node's */
-        } else if (fetch_is_wanted(f)) {
-            fetch_ask(s, now_ms);
-        } else {
-            fetch_undo(s, DKV_OK, "not needed any more");
-        }
+    } else if (f->state == FETCH_ASKING) {
+        fetch_go_on(s, now_ms);
     }
     while (f->state == FETCH_IDLE && !list_empty(&s->offered) && now_ms >= s->retry_at_ms) {
         fetch_next(s);
@@ -557,7 +606,7 @@ uint64_t fetch_deadline(const struct snapshots *s)
     if (f->state == FETCH_MENDING) {
         return 0;
     }
-    return f->state == FETCH_ASKING ? f->ask_ms : UINT64_MAX;
+    return f->state == FETCH_ASKING ? fetch_ask_ms(f) : UINT64_MAX;
 }
 
 /* ---- the end ------------------------------------------------------------------------------------------ */
@@ -581,7 +630,6 @@ void fetch_end(struct snapshots *s)
     struct fetch *f = &s->fetch;
     f->state = FETCH_IDLE;
     snapfile_abandon(&f->file);
-    buf_fini(&f->piece);
-    buf_fini(&f->offer);
+    fetch_free_bufs(f);
     image_free(&f->loaded.image);
 }

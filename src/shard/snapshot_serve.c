@@ -1,9 +1,9 @@
 /* snapshot_serve.c - giving the pieces of a snapshot's file to those who fetch it.
  *
  * A node that asks for the file of a group's newest mark gets a place here, which keeps the file open between
- * its questions: a newer snapshot may take its name away meanwhile, not its bytes. Each question is one job,
- * and one is answered at a time: a node that repeats a question gets one answer, however long that is under
- * way.
+ * its questions: a newer snapshot may take its name away meanwhile, not its bytes. Each piece is one job, and
+ * one is read at a time. A node that repeats or extends a question is sent no piece twice while it has its
+ * place; a question with another number begins where it says.
  *
  * What can go wrong: there is no such file (any more), or it cannot be read: the answer says so, and the node
  * waits for the next offer. A file that cannot be read, or that a node or a client fetches a second
@@ -71,7 +71,8 @@ static bool serve_send(struct snapshots *s, uint32_t to, const struct snapshot_p
 {
     struct buf body = {0};
     snapshot_piece_encode(p, &body);
-    return node_send(s->node, to, (struct frame){.kind = FRAME_PIECE}, &body, false); /* lost: asked again */
+    struct frame frame = {.kind = FRAME_PIECE, .id = p->number};
+    return node_send(s->node, to, frame, &body, false); /* lost: asked again */
 }
 
 static void serve_refuse(struct snapshots *s, uint32_t to, const struct snapshot_fetch *f)
@@ -88,7 +89,8 @@ static void serving_answer(struct snapshots *s, struct serving *v, const struct 
     if (v->to != s->node->config.self) {
         bool is_sent = serve_send(s, v->to, p);
         s->stats.served += is_sent;
-        v->answered = is_sent ? v->question.number : 0;
+        v->sent += is_sent ? p->data.len : 0;
+        v->wanted = is_sent ? v->wanted : v->sent; /* until it asks again */
     } else if (op != NULL) {
         s->stats.served += p->found;
         op->file = v->question.hash;
@@ -184,6 +186,10 @@ static void serving_on_read(struct snapshot_job *j)
         serving_close(s, v);
         return;
     }
+    if (v->to != s->node->config.self && p.offset != v->sent) {
+        return; /* another question has come meanwhile */
+    }
+    p.number = v->number;
     p.bytes = v->bytes;
     p.found = true;
     p.data = buf_slice(&v->data);
@@ -241,7 +247,8 @@ static struct serving *serve_take_place(struct snapshots *s, uint32_t to, const 
     if (place == NULL || (to == s->node->config.self && clients >= SNAPSHOT_READ_MAX)) {
         return NULL;
     }
-    *place = (struct serving){.to = to, .bytes = m->words.bytes};
+    *place =
+        (struct serving){.to = to, .question = {.id = m->id, .hash = m->words.hash}, .bytes = m->words.bytes};
     return place;
 }
 
@@ -265,6 +272,17 @@ static void serving_read(struct snapshots *s, struct serving *v, uint64_t now_ms
     snapshots_submit(s, &v->job, serving_read_work, serving_on_read);
 }
 
+/* With the next piece that a node waits for, if any. */
+static void serving_go_on(struct snapshots *s, struct serving *v, uint64_t now_ms)
+{
+    uint32_t piece = s->node->config.piece_bytes;
+    if (!v->busy && v->sent < v->wanted) {
+        v->question.offset = v->sent;
+        v->question.length = v->wanted - v->sent < piece ? (uint32_t)(v->wanted - v->sent) : piece;
+        serving_read(s, v, now_ms);
+    }
+}
+
 void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch *f, uint64_t now_ms)
 {
     const struct replica *r = node_replica(s->node, f->id.group);
@@ -280,19 +298,19 @@ void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch
         serve_make_room(s); /* it asks again */
         return;
     }
-    if (v->busy || f->offset >= v->bytes) { /* nothing could be read there, as if the file were damaged */
+    if (f->offset >= v->bytes) { /* nothing could be read there, as if the file were damaged */
         return;
     }
-    if (f->number != 0 && f->number == v->answered) {
-        return; /* its piece is under way */
-    }
+    bool is_new = f->number == 0 || f->number != v->number;
     struct snapshot_marked *m = snapshots_marked(s, &f->id);
-    if (m != NULL && (m->given & serving_bit(v)) != 0 && f->offset == 0) {
+    if (is_new && m != NULL && (m->given & serving_bit(v)) != 0 && f->offset == 0) {
         m->given &= ~serving_bit(v);
         serve_again(s, m, from);
     }
-    v->question = *f;
-    serving_read(s, v, now_ms);
+    v->number = f->number;
+    v->sent = is_new || f->offset > v->sent ? f->offset : v->sent;
+    v->wanted = f->length < v->bytes - f->offset ? f->offset + f->length : v->bytes;
+    serving_go_on(s, v, now_ms);
     serve_make_room(s);
 }
 
@@ -330,9 +348,6 @@ dkv_err serve_read(struct snapshots *s, struct snapshot_read *op, uint64_t now_m
     if (v == NULL || v->busy) {
         return DKV_MORE;
     }
-    if (v->question.hash == 0) {
-        v->question = (struct snapshot_fetch){.id = m->id, .hash = file};
-    }
     v->question.offset = op->offset;
     v->question.length = s->node->config.piece_bytes;
     v->reader = op;
@@ -366,6 +381,7 @@ void serve_turn(struct snapshots *s, uint64_t now_ms)
 {
     for (size_t i = 0; i < SNAPSHOT_SERVED_MAX; i++) {
         struct serving *v = &s->served[i];
+        serving_go_on(s, v, now_ms);
         if (v->to != 0 && !v->busy && now_ms - v->asked_ms >= SNAPSHOT_SERVE_IDLE_MS) {
             serving_close(s, v);
         }

@@ -37,7 +37,8 @@ dkv_err snapshot_fetch_decode(struct slice in, struct snapshot_fetch *out)
     out->hash = reader_u64(&r);
     out->offset = reader_u64(&r);
     out->length = reader_u32(&r);
-    bool fits = out->length > 0 && out->length <= SNAPSHOT_PIECE_BYTES && out->offset < UINT64_MAX / 2;
+    bool fits = out->length > 0 && out->length <= SNAPSHOT_PIPELINE_MAX * SNAPSHOT_PIECE_BYTES &&
+                out->offset < UINT64_MAX / 2;
     return reader_done(&r) && fits ? DKV_OK : DKV_MALFORMED;
 }
 

@@ -1,6 +1,6 @@
 /* snapshot_wire.h - what two nodes say to each other about a snapshot's file. Drawn in PROTOCOL.md.
  *
- *   FETCH   give me that piece of that file          PIECE   here it is, or there is no such file */
+ *   FETCH   give me that part of that file          PIECE   here is some of it, or there is no such file */
 #ifndef DKV_SHARD_SNAPSHOT_WIRE_H
 #define DKV_SHARD_SNAPSHOT_WIRE_H
 
@@ -23,8 +23,8 @@ struct snapshot_fetch {
     struct snapfile_id id;
     uint64_t hash; /* of the whole file */
     uint64_t offset;
-    uint32_t length; /* 1 to SNAPSHOT_PIECE_BYTES */
-    uint64_t number; /* the frame's id, and not in its body: the same when it is only repeated; 0: none */
+    uint32_t length; /* from a byte to SNAPSHOT_PIPELINE_MAX pieces */
+    uint64_t number; /* the frame's id, and not in its body: the same when repeated or extended; 0: none */
 };
 
 /* Likewise. */
@@ -38,6 +38,7 @@ struct snapshot_piece {
     uint64_t bytes;    /* of the whole file */
     bool found;        /* false: there is no such file, and no data */
     struct slice data; /* decoding: points into the input; not empty if found */
+    uint64_t number;   /* the frame's id: that of the question; 0: not told */
 };
 
 /* Likewise. */

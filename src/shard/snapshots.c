@@ -333,7 +333,7 @@ void snapshots_fetch(struct snapshots *s, uint32_t from, uint64_t id, struct sli
     serve_fetch(s, from, &f, now_ms);
 }
 
-void snapshots_piece(struct snapshots *s, uint32_t from, struct slice body, uint64_t now_ms)
+void snapshots_piece(struct snapshots *s, uint32_t from, uint64_t id, struct slice body, uint64_t now_ms)
 {
     struct snapshot_piece p;
     if (s->closing) {
@@ -343,6 +343,7 @@ void snapshots_piece(struct snapshots *s, uint32_t from, struct slice body, uint
         peers_note_bad_frame(s->node->peers, from, "piece");
         return;
     }
+    p.number = id;
     fetch_piece(s, from, &p, now_ms);
 }
 

@@ -6,10 +6,10 @@
  * when the journal holds back more than it may (the group that pins its oldest segment), or when asked for.
  *
  * Sending (snapshot_serve.c): a leader whose follower is too far behind sends MESSAGE_SNAPSHOT, again and
- * again. The follower fetches: it asks the leader's node for one piece after the other (frames FETCH and
- * PIECE), so that a broken connection costs one piece, the receiver sets the pace, and heartbeats and other
- * groups go on. The file being fetched from is kept open until nobody has asked for a while, though a newer
- * one may replace it. In the same way a backup gets the pieces, which clients ask for one by one.
+ * again. The follower fetches: it asks the leader's node for a few pieces at a time (frames FETCH and PIECE,
+ * pipeline.h), so that a broken connection costs no more than these, the receiver sets the pace, and
+ * heartbeats and other groups go on. The file being fetched from is kept open until nobody has asked for a
+ * while, though a newer one may replace it. A backup gets the same pieces, which clients ask for one by one.
  *
  * Receiving (snapshot_fetch.c): one at a time, in the order in which the groups' offers came. Pieces go to a
  * temporary file; when all are there it is published, read back, checked and made into a state, all by jobs;
@@ -53,7 +53,7 @@ void snapshots_offered(struct snapshots *s, struct replica *r, uint32_t from, co
 
 /* Frames FETCH and PIECE came from that node. */
 void snapshots_fetch(struct snapshots *s, uint32_t from, uint64_t id, struct slice body, uint64_t now_ms);
-void snapshots_piece(struct snapshots *s, uint32_t from, struct slice body, uint64_t now_ms);
+void snapshots_piece(struct snapshots *s, uint32_t from, uint64_t id, struct slice body, uint64_t now_ms);
 
 /* What that node has sent may be lost. */
 void snapshots_unheard(struct snapshots *s, uint32_t node);

@@ -5,6 +5,7 @@
 
 #include "shard/drift.h"
 #include "shard/node_internal.h"
+#include "shard/pipeline.h"
 #include "shard/replica.h"
 #include "shard/snapshot_load.h"
 #include "shard/snapshot_wire.h"
@@ -102,8 +103,8 @@ void take_end(struct snapshots *s); /* no job is on its way: drop what is left *
 enum fetch_state {
     FETCH_IDLE,
     FETCH_CREATING,   /* a job makes the temporary file */
-    FETCH_ASKING,     /* a piece is wanted, asked for or not yet */
-    FETCH_WRITING,    /* a job writes a piece */
+    FETCH_ASKING,     /* pieces are wanted, asked for or not yet */
+    FETCH_WRITING,    /* a job writes some; more may come, none is asked for */
     FETCH_WHOLE,      /* all is there; a snapshot that is being taken of the same group ends first */
     FETCH_LOADING,    /* a job publishes, reads back and builds the state */
     FETCH_MENDING,    /* of a state in doubt: entries behind it are applied to what was built */
@@ -122,14 +123,18 @@ struct fetch {
     uint64_t term;    /* of the leader that offers it */
     struct buf offer; /* its last MESSAGE_SNAPSHOT, encoded */
     uint32_t source;  /* node that is asked */
+    const char *quit; /* why it is to be given up once no job writes; static, or NULL */
+    dkv_err quit_err;
     struct snapfile file;
-    struct buf piece; /* what the job writes */
+    struct pipeline pipeline;
+    struct buf arrived; /* pieces that wait for the next job: no more than were under way */
+    struct buf writing; /* those of the job */
     struct snapshot_loaded loaded;
     dkv_err err;    /* out of the job */
     bool published; /* out of the job */
     uint64_t batch; /* of the mark */
     uint64_t began_ms;
-    uint64_t ask_ms;      /* ask for the next piece, or ask again, then */
+    uint64_t repeat_ms;   /* what is under way is asked for again then */
     uint64_t not_before;  /* pace */
     uint64_t progress_ms; /* when the last piece came */
     uint64_t mended;      /* what the replica had applied at the last turn of mending; 0: there was none */
@@ -162,11 +167,13 @@ void fetch_end(struct snapshots *s); /* no job is on its way: drop what is left 
 /* A file that a node fetches from, or clients do; kept open between their questions. */
 struct serving {
     struct snapshot_job job;
-    uint32_t to;                  /* node; this one: clients; 0: free */
-    struct snapshot_read *reader; /* the client's question; NULL: a node asked, or nobody waits any more */
-    struct snapshot_fetch question;
-    uint64_t answered; /* number of the last question whose piece went onto the link */
-    uint64_t bytes;    /* of the file */
+    uint32_t to;                    /* node; this one: clients; 0: free */
+    struct snapshot_read *reader;   /* the client's question; NULL: a node asked, or nobody waits any more */
+    struct snapshot_fetch question; /* for the job: the file, and one piece of it */
+    uint64_t number;                /* of a node's last question: */
+    uint64_t sent;                  /* up to this offset its pieces went onto the link, */
+    uint64_t wanted;                /* and up to this one they are to */
+    uint64_t bytes;                 /* of the file */
     struct disk_file *file;
     bool anew;       /* for the job: open it again, as it may have been written once more */
     struct buf data; /* out of the job */
@@ -176,7 +183,7 @@ struct serving {
     uint64_t asked_ms;
 };
 
-/* A node asks for a piece: it gets it, later, or is told that there is no such file. */
+/* A node asks for pieces: it gets them, later, or is told that there is no such file. */
 void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch *f, uint64_t now_ms);
 /* A client asks. As node_read_snapshot(). */
 dkv_err serve_read(struct snapshots *s, struct snapshot_read *op, uint64_t now_ms) MUST_CHECK;
@@ -219,7 +226,7 @@ struct snapshots {
     struct offer *offers; /* by group */
     struct link offered;  /* those that wait, the oldest first */
     struct fetch fetch;
-    uint64_t question; /* number of the one for the next piece; begins elsewhere at each start */
+    uint64_t question; /* number of the one for the pieces under way; begins elsewhere at each start */
     struct scrub scrub;
     struct serving served[SNAPSHOT_SERVED_MAX];
     uint64_t look_ms;     /* no take begins before */

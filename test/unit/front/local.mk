@@ -24,6 +24,7 @@ test_front_SOURCES = \
 	test/unit/front/test_door.c \
 	test/unit/front/test_drift.c \
 	test/unit/front/test_elections.c \
+	test/unit/front/test_fetch.c \
 	test/unit/front/test_finds.c \
 	test/unit/front/test_flood.c \
 	test/unit/front/test_follower.c \

@@ -40,6 +40,7 @@ int main(void)
     srunner_add_suite(runner, applying_suite());
     srunner_add_suite(runner, flood_suite());
     srunner_add_suite(runner, follower_suite());
+    srunner_add_suite(runner, fetch_suite());
     srunner_add_suite(runner, headroom_suite());
     srunner_add_suite(runner, copies_suite());
     srunner_add_suite(runner, http_suite());

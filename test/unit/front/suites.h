@@ -14,6 +14,7 @@ Suite *disks_suite(void);
 Suite *drift_suite(void);
 Suite *door_suite(void);
 Suite *elections_suite(void);
+Suite *fetch_suite(void);
 Suite *finds_suite(void);
 Suite *applying_suite(void);
 Suite *flood_suite(void);

@@ -11,6 +11,7 @@ test_shard_SOURCES = \
 	test/unit/shard/test_leadership.c \
 	test/unit/shard/test_maps.c \
 	test/unit/shard/test_meta.c \
+	test/unit/shard/test_pipeline.c \
 	test/unit/shard/test_reconcile.c \
 	test/unit/shard/test_room.c \
 	test/unit/shard/test_saved.c \

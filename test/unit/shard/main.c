@@ -15,6 +15,7 @@ int main(void)
     srunner_add_suite(runner, drift_suite());
     srunner_add_suite(runner, floor_suite());
     srunner_add_suite(runner, saved_suite());
+    srunner_add_suite(runner, pipeline_suite());
     srunner_add_suite(runner, snapshot_wire_suite());
     srunner_add_suite(runner, snapshot_load_suite());
     srunner_run_all(runner, CK_NORMAL);

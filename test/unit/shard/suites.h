@@ -12,6 +12,7 @@ Suite *join_suite(void);
 Suite *leadership_suite(void);
 Suite *maps_suite(void);
 Suite *meta_suite(void);
+Suite *pipeline_suite(void);
 Suite *reconcile_suite(void);
 Suite *saved_suite(void);
 Suite *snapshot_load_suite(void);

@@ -7,7 +7,7 @@ static const struct snapshot_fetch question = {
     .id = {.group = 3, .index = 1000, .term = 7},
     .hash = 0x1122334455667788u,
     .offset = 5u << 20,
-    .length = SNAPSHOT_PIECE_BYTES,
+    .length = SNAPSHOT_PIPELINE_MAX * SNAPSHOT_PIECE_BYTES,
 };
 
 START_TEST(questions_and_words_come_back_as_they_went)
@@ -101,7 +101,7 @@ START_TEST(whatever_is_cut_short_or_too_long_or_out_of_range_is_refused)
     }
     for (uint32_t length = 0; length <= 2; length++) {
         struct snapshot_fetch bad = question;
-        bad.length = length == 1 ? SNAPSHOT_PIECE_BYTES + 1 : length == 2 ? UINT32_MAX : 0;
+        bad.length = length == 1 ? bad.length + 1 : length == 2 ? UINT32_MAX : 0;
         buf_reset(&b);
         snapshot_fetch_encode(&bad, &b);
         ck_assert_int_eq(snapshot_fetch_decode(buf_slice(&b), &f), DKV_MALFORMED);

@@ -1,0 +1,284 @@
+/* test_fetch.c - a distant node fetches a snapshot, with several pieces under way, in virtual time. */
+#include "shard/snapshots_internal.h"
+#include "unit/front/ask.h"
+#include "unit/front/suites.h"
+
+#define SHARD   1u
+#define PIECE   1024u
+#define TRIP_MS 40u
+
+static struct world *world;
+static uint32_t leader;
+static uint32_t near;
+static uint32_t far;
+static uint64_t pieces; /* of the file */
+
+static struct snapshots *snapshots_at(uint32_t node)
+{
+    return world->hosts[node].node->snapshots;
+}
+
+static uint64_t pieces_to(uint32_t node)
+{
+    return net_sim_frames(world->net, leader, node, FRAME_PIECE);
+}
+
+/* The far node is down, and the log that it lacks is gone. */
+static void setup(void)
+{
+    world = unstarted(3, 1);
+    world->snapshot_bytes = SNAPSHOT_BYTES;
+    world->piece_bytes = PIECE;
+    net_sim_calm(world->net);
+    leader = world_leader(started(world), SHARD);
+    far = leader % 3 + 1;
+    near = far % 3 + 1;
+    world_kill(world, far, false);
+    put_noise(world, leader, 300, PIECE);
+    node_snapshot_now(world->hosts[leader].node, SHARD);
+    pass_ms(world, 1000);
+    pieces = (snapshots_at(leader)->marked[SHARD].words.bytes + PIECE - 1) / PIECE;
+    net_sim_move(world->net, far, TRIP_MS / 2);
+}
+
+static void teardown(void)
+{
+    world_free(world);
+}
+
+/* It comes back, and fetches until that many pieces are under way, and a job writes others. */
+static struct fetch *fetching(unsigned n)
+{
+    world_start(world, far);
+    struct fetch *f = &snapshots_at(far)->fetch;
+    for (uint64_t end_ms = world->now_ms + 5000; f->pipeline.n < n || f->state != FETCH_WRITING;) {
+        ck_assert(world_step(world, end_ms));
+    }
+    return f;
+}
+
+static void await_install(uint64_t ms)
+{
+    for (uint64_t end_ms = world->now_ms + ms; snapshots_at(far)->stats.installed == 0;) {
+        ck_assert(world_step(world, end_ms));
+    }
+}
+
+START_TEST(a_round_trip_brings_several_pieces_and_none_twice)
+{
+    (void)fetching(0);
+    await_install(pieces / 4 * TRIP_MS);
+    ck_assert_uint_eq(pieces_to(far), pieces);
+}
+END_TEST
+
+START_TEST(a_broken_link_costs_what_was_under_way)
+{
+    const struct fetch *f = fetching(SNAPSHOT_PIPELINE_MAX);
+    for (uint64_t end_ms = world->now_ms + 1000; pieces_to(far) < f->pipeline.received / PIECE + 2;) {
+        ck_assert(world_step(world, end_ms));
+    }
+    net_sim_reset(world->net, leader, far);
+    await_install(SNAPSHOT_FETCH_STALL_MS / 2);
+    ck_assert_uint_gt(pieces_to(far), pieces);
+    ck_assert_uint_le(pieces_to(far), pieces + SNAPSHOT_PIPELINE_MAX);
+}
+END_TEST
+
+START_TEST(pieces_that_were_given_up_and_come_all_the_same_do_no_harm)
+{
+    (void)fetching(SNAPSHOT_PIPELINE_MAX);
+    snapshots_unheard(snapshots_at(far), leader);
+    await_install(SNAPSHOT_FETCH_STALL_MS / 2);
+    ck_assert_uint_le(pieces_to(far), pieces + 2 * (uint64_t)SNAPSHOT_PIPELINE_MAX);
+}
+END_TEST
+
+/* The one that is next in the file. */
+static struct snapshot_piece next_piece(const struct fetch *f)
+{
+    return (struct snapshot_piece){
+        .group = SHARD,
+        .index = f->id.index,
+        .offset = f->pipeline.received,
+        .bytes = f->words.bytes,
+        .found = true,
+        .data = slice_str("?"),
+    };
+}
+
+START_TEST(no_more_waits_for_a_slow_disk_than_was_asked_for)
+{
+    const struct fetch *f = fetching(SNAPSHOT_PIPELINE_MAX);
+    world->hosts[far].jobs_ms = world->now_ms + 3000;
+    pass_ms(world, 2000);
+    struct snapshot_piece unasked = next_piece(f);
+    fetch_piece(snapshots_at(far), leader, &unasked, world->now_ms);
+    ck_assert_uint_eq(f->arrived.len, SNAPSHOT_PIPELINE_MAX * (size_t)PIECE);
+    await_install(SNAPSHOT_FETCH_STALL_MS / 2);
+    ck_assert_uint_eq(pieces_to(far), pieces);
+}
+END_TEST
+
+static void await_giving_up(const struct fetch *f)
+{
+    for (uint64_t end_ms = world->now_ms + 200; f->state != FETCH_UNDOING;) {
+        ck_assert(world_step(world, end_ms));
+    }
+}
+
+/* The file is gone there, or has another size. */
+START_TEST(bad_news_during_a_write_ends_the_fetch_behind_it)
+{
+    const struct fetch *f = fetching(2);
+    struct snapshot_piece p = next_piece(f);
+    p.found = _i == 1;
+    p.bytes++;
+    fetch_piece(snapshots_at(far), leader, &p, world->now_ms);
+    await_giving_up(f);
+    ck_assert_uint_eq(snapshots_at(far)->stats.bad, (uint64_t)_i);
+    await_install(SNAPSHOT_FETCH_STALL_MS / 2);
+}
+END_TEST
+
+START_TEST(a_later_leader_need_not_wait_for_a_moment_without_a_write)
+{
+    const struct fetch *f = fetching(2);
+    struct message m = {0};
+    ck_assert_int_eq(message_decode(buf_slice(&f->offer), &m, NULL, 0), DKV_OK);
+    m.term++;
+    m.snapshot.last_index++;
+    fetch_offered(snapshots_at(far), f->replica, near, &m, world->now_ms);
+    await_giving_up(f);
+}
+END_TEST
+
+/* A repeated question may find it so, once the last piece has left. */
+START_TEST(a_file_that_has_come_whole_may_be_gone_there)
+{
+    const struct fetch *f = fetching(0);
+    for (uint64_t end_ms = world->now_ms + SNAPSHOT_FETCH_STALL_MS; f->pipeline.received < f->words.bytes;) {
+        bool is_last_write = pipeline_end(&f->pipeline) == f->words.bytes && f->state == FETCH_WRITING;
+        world->hosts[far].jobs_ms = is_last_write ? world->now_ms + 500 : world->hosts[far].jobs_ms;
+        ck_assert(world_step(world, end_ms));
+    }
+    struct snapshot_piece gone = {.group = SHARD, .index = f->id.index};
+    fetch_piece(snapshots_at(far), leader, &gone, world->now_ms);
+    await_install(2000);
+    ck_assert_uint_eq(pieces_to(far), pieces);
+}
+END_TEST
+
+/* So a program answers that knows only questions for one piece; with less, if its file is cut short. */
+START_TEST(a_node_that_tells_no_numbers_is_asked_anew_for_each_piece)
+{
+    struct fetch *f = fetching(0);
+    struct snapshots *s = snapshots_at(far);
+    static const uint8_t data[PIECE];
+    const uint64_t end_ms = world->now_ms + 5000;
+    cut_link(world, leader, far, true);
+    pipeline_reset(&f->pipeline);
+    for (uint64_t number = s->question + 1, last = number + 3; number <= last; number++) {
+        while (f->pipeline.n == 0) {
+            ck_assert(world_step(world, end_ms));
+        }
+        ck_assert(!pipeline_has_room(&f->pipeline));
+        ck_assert_uint_eq(s->question, number);
+        struct snapshot_piece p = next_piece(f);
+        p.data = slice_of(data, sizeof data - number % 2);
+        fetch_piece(s, leader, &p, world->now_ms);
+        node_turn(world->hosts[far].node);
+    }
+}
+END_TEST
+
+/* That node asks the leader; offset and length are in pieces. */
+static void ask_for(uint32_t node, uint64_t number, uint64_t offset, uint64_t length)
+{
+    struct snapshots *s = snapshots_at(leader);
+    struct snapshot_fetch f = {
+        .id = s->marked[SHARD].id,
+        .hash = s->marked[SHARD].words.hash,
+        .offset = offset * PIECE,
+        .length = (uint32_t)length * PIECE,
+        .number = number,
+    };
+    serve_fetch(s, node, &f, world->now_ms);
+}
+
+/* How many the near one is sent for that. */
+static uint64_t sent_for(uint64_t number, uint64_t offset, uint64_t length)
+{
+    uint64_t before = pieces_to(near);
+    ask_for(near, number, offset, length);
+    pass_ms(world, 500 + 20 * length);
+    return pieces_to(near) - before;
+}
+
+START_TEST(a_question_is_sent_what_its_number_was_not_sent_yet)
+{
+    ck_assert_uint_eq(sent_for(7, 0, 2), 2);
+    ck_assert_uint_eq(sent_for(7, 0, 2), 0);   /* repeated */
+    ck_assert_uint_eq(sent_for(7, 1, 4), 3);   /* extended */
+    ck_assert_uint_eq(sent_for(8, 1, 2), 2);   /* anew */
+    ck_assert_uint_eq(sent_for(8, 100, 1), 1); /* it has more than it was sent */
+    ck_assert_uint_eq(sent_for(0, 1, 1), 1);   /* without a number */
+    ck_assert_uint_eq(sent_for(0, 1, 1), 1);   /* each is new */
+}
+END_TEST
+
+START_TEST(to_ask_for_too_much_and_to_repeat_that_casts_no_doubt_on_a_file)
+{
+    uint64_t taken = snapshots_at(leader)->stats.taken;
+    ck_assert_uint_eq(sent_for(7, 0, pieces + 1), pieces);
+    ck_assert_uint_eq(sent_for(7, 0, pieces + 1), 0);
+    ck_assert_uint_eq(snapshots_at(leader)->stats.taken, taken);
+}
+END_TEST
+
+START_TEST(what_cannot_be_sent_waits_for_the_question_to_be_repeated)
+{
+    world_kill(world, near, false);
+    pass_ms(world, 100);
+    ck_assert_uint_eq(sent_for(7, 0, 3), 0);
+    ck_assert_uint_eq(snapshots_at(leader)->jobs_out, 0);
+    world_start(world, near);
+    pass_ms(world, 2000);
+    ck_assert_uint_eq(sent_for(7, 0, 3), 3);
+}
+END_TEST
+
+/* The piece that is being read then is not taken for the one that is asked for. */
+START_TEST(a_new_question_may_come_at_any_moment)
+{
+    (void)fetching(SNAPSHOT_PIPELINE_MAX);
+    world->hosts[far].jobs_ms = world->now_ms + 500;
+    pass_ms(world, 400); /* nothing is under way */
+    ask_for(far, 7, 1, 1);
+    world->hosts[leader].jobs_ms = world->now_ms + 500;
+    await_install(SNAPSHOT_FETCH_STALL_MS / 2);
+    ck_assert_uint_eq(pieces_to(far), pieces);
+}
+END_TEST
+
+Suite *fetch_suite(void)
+{
+    Suite *s = suite_create("fetch");
+    TCase *t = tcase_create("fetch");
+    tcase_set_timeout(t, 60);
+    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_add_test(t, a_round_trip_brings_several_pieces_and_none_twice);
+    tcase_add_test(t, a_broken_link_costs_what_was_under_way);
+    tcase_add_test(t, pieces_that_were_given_up_and_come_all_the_same_do_no_harm);
+    tcase_add_test(t, no_more_waits_for_a_slow_disk_than_was_asked_for);
+    tcase_add_loop_test(t, bad_news_during_a_write_ends_the_fetch_behind_it, 0, 2);
+    tcase_add_test(t, a_later_leader_need_not_wait_for_a_moment_without_a_write);
+    tcase_add_test(t, a_file_that_has_come_whole_may_be_gone_there);
+    tcase_add_test(t, a_node_that_tells_no_numbers_is_asked_anew_for_each_piece);
+    tcase_add_test(t, a_question_is_sent_what_its_number_was_not_sent_yet);
+    tcase_add_test(t, to_ask_for_too_much_and_to_repeat_that_casts_no_doubt_on_a_file);
+    tcase_add_test(t, what_cannot_be_sent_waits_for_the_question_to_be_repeated);
+    tcase_add_test(t, a_new_question_may_come_at_any_moment);
+    suite_add_tcase(s, t);
+    return s;
+}
