@@ -142,6 +142,7 @@
 #define SNAPSHOT_BYTES              (64u << 20) /* --snapshot-bytes */
 #define SNAPSHOT_LOG_FACTOR         2u /* the log in memory may be so many times what the journal may hold */
 #define SNAPSHOT_LOG_SHARE          8u /* with memory short, a log may take this part of its state */
+#define SNAPSHOT_BEHIND_FACTOR      2u /* for who fetches one, the log may be so many times the state */
 #define SNAPSHOT_TRAILING_ENTRIES   1024u      /* kept in memory behind one, for followers a little behind, */
 #define SNAPSHOT_TRAILING_BYTES     (4u << 20) /* as far as that many average ones take no more than this, */
 #define SNAPSHOT_TRAILING_SHARE     16u        /* nor those of all groups more than this part of the memory */

@@ -413,6 +413,7 @@ void group_snapshot_taken(struct group *g, uint64_t now_ms, const struct group_s
     trailing = trailing < whole ? trailing : whole;
     if (core_snapshot_taken(g->core, g->now, &taken, trailing)) {
         group_keep_file(g, s->file);
+        group_end_fetches(g, s->index);
         g->needs_newer = false;
     } else if (s->index == core_latest_snapshot(g->core)->index) {
         group_keep_file(g, s->file);

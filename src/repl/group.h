@@ -213,6 +213,14 @@ void group_strip(struct group *g, uint64_t spare);
 /* As leader: the least that a follower has which answers and can go on from the log; UINT64_MAX: none. */
 uint64_t group_slowest(const struct group *g);
 
+/* As leader: that follower fetches the snapshot of this index. It is a fetcher until it has all that a later
+ * one stands for when that is taken. */
+void group_note_fetch(struct group *g, uint64_t replica, uint64_t index);
+
+/* As group_slowest(), of the fetchers that were heard within SNAPSHOT_SERVE_IDLE_MS. Each counts as having
+ * its snapshot already. */
+uint64_t group_slowest_fetcher(const struct group *g);
+
 /* A follower needs entries that were stripped: the owner is to take a snapshot. */
 bool group_lacks(const struct group *g);
 

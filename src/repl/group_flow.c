@@ -305,6 +305,38 @@ uint64_t group_slowest(const struct group *g)
     return least;
 }
 
+void group_note_fetch(struct group *g, uint64_t replica, uint64_t index)
+{
+    uint64_t match;
+    if (core_match(g->core, replica, &match)) {
+        group_peer(g, replica)->fetches = index;
+    }
+}
+
+uint64_t group_slowest_fetcher(const struct group *g)
+{
+    uint64_t least = UINT64_MAX;
+    for (const struct peer *p = g->peers; p < g->peers + REPLICAS_MAX && p->id != 0; p++) {
+        uint64_t has = 0;
+        if (p->fetches != 0 && g->now - p->heard_ms < SNAPSHOT_SERVE_IDLE_MS &&
+            core_match(g->core, p->id, &has)) {
+            has = has > p->fetches ? has : p->fetches;
+            least = has + 1 >= entrylog_whole_from(&g->log) && has < least ? has : least;
+        }
+    }
+    return least;
+}
+
+void group_end_fetches(struct group *g, uint64_t index)
+{
+    for (struct peer *p = g->peers; p < g->peers + REPLICAS_MAX && p->id != 0; p++) {
+        uint64_t match;
+        if (!core_match(g->core, p->id, &match) || match >= index) {
+            p->fetches = 0;
+        }
+    }
+}
+
 bool group_lacks(const struct group *g)
 {
     bool lacks = g->needs_newer;

@@ -43,6 +43,7 @@ struct peer {
     uint64_t denies_ms;  /* the first time then */
     bool forgot;         /* it did so for long */
     bool held;           /* the way to it is full: nothing is sent but heartbeats about what it has */
+    uint64_t fetches;    /* index of the snapshot by which it catches up; 0: none */
 };
 
 struct group {
@@ -125,6 +126,9 @@ bool group_flow_append(struct group *g, struct message *m);
 
 /* Entries were proposed behind last: they go at once to every peer in step that has the log up to there. */
 void group_flow_on(struct group *g, uint64_t last);
+
+/* A snapshot of that index was taken: who has as much is no fetcher any more. */
+void group_end_fetches(struct group *g, uint64_t index);
 
 /* May an append without entries, about more than the peer is known to have, be sent as it is? Not when there
  * are entries to go before it: it would be rejected, and all of them sent again. A held peer, which gets no

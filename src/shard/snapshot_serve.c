@@ -285,7 +285,7 @@ static void serving_go_on(struct snapshots *s, struct serving *v, uint64_t now_m
 
 void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch *f, uint64_t now_ms)
 {
-    const struct replica *r = node_replica(s->node, f->id.group);
+    struct replica *r = node_replica(s->node, f->id.group);
     if (r == NULL || replica_in_doubt(r)) {
         serve_refuse(s, from, f); /* the file may be made of the state that is in doubt */
         return;
@@ -306,6 +306,10 @@ void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch
     if (is_new && m != NULL && (m->given & serving_bit(v)) != 0 && f->offset == 0) {
         m->given &= ~serving_bit(v);
         serve_again(s, m, from);
+    }
+    const struct map_replica *follower = map_replica_on(map_shard(node_map(s->node), f->id.group), from);
+    if (follower != NULL) {
+        group_note_fetch(replica_group(r), follower->id, f->id.index);
     }
     v->number = f->number;
     v->sent = is_new || f->offset > v->sent ? f->offset : v->sent;

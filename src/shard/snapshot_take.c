@@ -336,21 +336,32 @@ static uint64_t take_few(const struct snapshots *s, uint64_t since, uint64_t ave
     return useful < most ? useful : most;
 }
 
+/* The entries up to index for a follower that has those up to has; 0: they would take more than bytes_max. */
+static uint64_t take_wanted(uint64_t index, uint64_t has, uint64_t average, uint64_t bytes_max)
+{
+    uint64_t n = has < index ? index - has + 1 : 0; /* its last one, too, for the term */
+    return n * average <= bytes_max ? n : 0;
+}
+
 /* How many entries to keep in memory behind a snapshot; the journal keeps none of them. A few in any case;
  * and, unless memory is short, what a follower is just catching up with, if that is much less than the file
- * which it would have to fetch instead. */
+ * which it would have to fetch instead. For one that fetches an older file it may be much more: this one
+ * would be as old by the time it had come, and so would each one after it. */
 static uint64_t take_trailing(const struct snapshots *s, struct replica *r, uint64_t index,
                               uint64_t file_bytes)
 {
     const struct group_status *status = replica_status(r);
+    const struct group *g = replica_group(r);
     uint64_t entries = status->last + 1 - status->whole;
-    uint64_t average = entries == 0 ? 0 : group_log_bytes(replica_group(r)) / entries;
+    uint64_t average = entries == 0 ? 0 : group_log_bytes(g) / entries;
     uint64_t few = take_few(s, index > status->snapshot ? index - status->snapshot : 0, average);
-    uint64_t slowest = group_slowest(replica_group(r));
-    uint64_t wanted = slowest < index ? index - slowest + 1 : 0; /* its last one, too, for the term */
-    bool is_cheap = wanted * average <= file_bytes / 2 && s->node->memory < s->node->memory_max / 4 * 3;
+    uint64_t memory = image_memory(replica_image(r));
+    uint64_t by_log = take_wanted(index, group_slowest(g), average, file_bytes / 2);
+    uint64_t by_file = take_wanted(index, group_slowest_fetcher(g), average, SNAPSHOT_BEHIND_FACTOR * memory);
+    uint64_t wanted = by_log > by_file ? by_log : by_file;
+    bool has_room = s->node->memory < s->node->memory_max / 4 * 3;
     bool can_go = status->applied > index; /* else neither group_strip() nor a snapshot could free it */
-    return wanted > few && is_cheap && can_go ? wanted : few;
+    return wanted > few && has_room && can_go ? wanted : few;
 }
 
 void take_tell(struct snapshots *s, struct replica *r, const struct group_snapshot *about,

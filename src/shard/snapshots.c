@@ -587,11 +587,24 @@ static uint64_t snapshots_log_bytes(const struct snapshots *s, const struct seat
     return bytes > kept ? bytes - kept : 0;
 }
 
-/* The same after a start, which reads all of it whole, also what is stripped now. */
+/* Has that log outlived a snapshot for somebody who fetches an older one? */
+static bool snapshots_keep_log(const struct snapshots *s, const struct seat *seat)
+{
+    return seat->replica != NULL &&
+           group_slowest_fetcher(replica_group(seat->replica)) < s->marked[seat->shard].id.index;
+}
+
+/* As snapshots_log_bytes() after a start, which reads all of it whole, also what is stripped now; but nothing
+ * that the snapshot stands for. */
 static uint64_t snapshots_replay_bytes(const struct snapshots *s, const struct seat *seat)
 {
     uint64_t shed = seat->replica == NULL ? 0 : group_log_shed(replica_group(seat->replica));
-    return snapshots_log_bytes(s, seat) + shed;
+    uint64_t bytes = snapshots_log_bytes(s, seat);
+    if (bytes > 0 && snapshots_keep_log(s, seat)) {
+        const struct group_status *status = replica_status(seat->replica);
+        bytes = bytes / (status->last + 1 - status->whole) * (status->last - status->snapshot);
+    }
+    return bytes + shed;
 }
 
 /* Would a start take more memory than there is, much of it for what is stripped and could go (shed)? It has
@@ -668,7 +681,8 @@ static void snapshots_make_room(struct snapshots *s, uint64_t now_ms)
     }
     for (uint32_t i = 0; i < n->seat_count; i++) {
         const struct seat *seat = &n->seats[i];
-        if (snapshots_frees_much(s, seat, now_ms) && !serve_has(s, seat->shard, now_ms) &&
+        bool is_spared = serve_has(s, seat->shard, now_ms) && !snapshots_keep_log(s, seat);
+        if (!is_spared && snapshots_frees_much(s, seat, now_ms) &&
             (longest == NULL || snapshots_log_bytes(s, seat) > snapshots_log_bytes(s, longest))) {
             longest = seat;
         }

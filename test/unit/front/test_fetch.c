@@ -3,6 +3,8 @@
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
+#include <stdio.h>
+
 #define SHARD   1u
 #define PIECE   1024u
 #define TRIP_MS 40u
@@ -261,6 +263,143 @@ START_TEST(a_new_question_may_come_at_any_moment)
 }
 END_TEST
 
+/* ---- the log behind it -------------------------------------------------------------------------------- */
+
+static const struct group *leading(void)
+{
+    return replica_group(world_replica(world, leader, SHARD));
+}
+
+/* So many values are written, and more while the leader takes a snapshot. */
+static void write_and_snapshot(unsigned values)
+{
+    uint64_t taken = snapshots_at(leader)->stats.taken;
+    for (unsigned i = 0; i < values; i++) {
+        put_noise(world, leader, 1, PIECE);
+    }
+    node_snapshot_now(world->hosts[leader].node, SHARD);
+    world->hosts[leader].jobs_ms = world->now_ms + 2 * (uint64_t)SNAPSHOT_LOOK_MS;
+    while (snapshots_at(leader)->stats.taken == taken) {
+        put_noise(world, leader, 1, PIECE);
+    }
+}
+
+/* It will take a minute. Returns the index of the file. */
+static uint64_t fetching_slowly(void)
+{
+    uint64_t index = fetching(0)->id.index;
+    net_sim_narrow(world->net, far, 12 * (uint64_t)PIECE);
+    return index;
+}
+
+static bool log_reaches(uint64_t index)
+{
+    return replica_status(world_replica(world, leader, SHARD))->whole <= index;
+}
+
+START_TEST(one_snapshot_is_enough_though_the_leader_takes_others_meanwhile)
+{
+    uint64_t index = fetching_slowly();
+    write_and_snapshot(300);
+    net_sim_narrow(world->net, far, 0);
+    for (uint64_t end_ms = world->now_ms + 20000; snapshots_at(far)->fetch.state != FETCH_LOADING;) {
+        ck_assert(world_step(world, end_ms));
+    }
+    world->hosts[far].jobs_ms = world->now_ms + SNAPSHOT_SERVE_IDLE_MS + 5000; /* as with gigabytes */
+    pass_ms(world, SNAPSHOT_SERVE_IDLE_MS);
+    write_and_snapshot(10);
+    write_and_snapshot(10);
+    ck_assert(log_reaches(index));
+    pass_ms(world, SNAPSHOT_FETCH_STALL_MS / 2);
+    ck_assert_uint_eq(replica_status(world_replica(world, far, SHARD))->applied,
+                      replica_status(world_replica(world, leader, SHARD))->applied);
+    ck_assert_uint_eq(snapshots_at(far)->stats.installed, 1);
+    ck_assert(!log_reaches(index));
+}
+END_TEST
+
+START_TEST(a_follower_that_has_caught_up_is_one_like_any_other)
+{
+    (void)fetching(0);
+    await_install(SNAPSHOT_FETCH_STALL_MS / 2);
+    put_noise(world, leader, 10, PIECE);
+    pass_ms(world, 1000);
+    ck_assert_uint_ne(group_slowest_fetcher(leading()), UINT64_MAX);
+    node_snapshot_now(world->hosts[leader].node, SHARD);
+    pass_ms(world, 1000);
+    ck_assert_uint_eq(group_slowest_fetcher(leading()), UINT64_MAX);
+}
+END_TEST
+
+START_TEST(values_that_compress_do_not_make_the_log_too_long)
+{
+    static const uint8_t zeroes[16 * PIECE];
+    uint64_t index = fetching_slowly();
+    for (unsigned i = 0; group_log_bytes(leading()) < 2 * (uint64_t)EVENTS_BYTES_MAX; i++) {
+        struct asked a;
+        char key[16];
+        snprintf(key, sizeof key, "k%u", i);
+        struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(zeroes, sizeof zeroes)};
+        ask(world, leader, &p, &a);
+    }
+    write_and_snapshot(0);
+    ck_assert_uint_lt(snapshots_at(leader)->marked[SHARD].words.bytes, EVENTS_BYTES_MAX / 2);
+    ck_assert(log_reaches(index));
+}
+END_TEST
+
+START_TEST(the_log_goes_when_it_is_much_longer_than_the_state)
+{
+    uint64_t index = fetching_slowly();
+    for (uint64_t bytes = 0; bytes < 4 * (uint64_t)EVENTS_BYTES_MAX; bytes += 16 * (uint64_t)PIECE) {
+        put_noise(world, leader, 1, 16 * (size_t)PIECE);
+    }
+    write_and_snapshot(0);
+    ck_assert_uint_eq(snapshots_at(far)->stats.installed, 0);
+    ck_assert(!log_reaches(index));
+    ck_assert_uint_eq(group_slowest_fetcher(leading()), UINT64_MAX);
+}
+END_TEST
+
+/* With the next snapshot; and if it is very short, one is taken for that. */
+START_TEST(the_log_goes_when_memory_is_short)
+{
+    struct node *n = world->hosts[leader].node;
+    uint64_t index = fetching_slowly();
+    write_and_snapshot(600);
+    ck_assert(log_reaches(index));
+    node_limit_memory(n, node_memory(n) / 10 * (_i == 0 ? 12 : 11));
+    if (_i == 0) {
+        write_and_snapshot(0);
+    } else {
+        pass_ms(world, 1000);
+    }
+    ck_assert(!log_reaches(index));
+}
+END_TEST
+
+START_TEST(the_log_that_is_kept_is_no_reason_for_another_snapshot_until_the_follower_is_gone)
+{
+    struct snapshots *s = snapshots_at(leader);
+    uint64_t index = fetching_slowly();
+    while (group_log_bytes(leading()) < 7 * (uint64_t)EVENTS_BYTES_MAX / 4) {
+        put_noise(world, leader, 1, 16 * (size_t)PIECE);
+    }
+    write_and_snapshot(0);
+    node_snapshot_now(s->node, META_GROUP);
+    pass_ms(world, 500);
+    uint64_t taken = s->stats.taken;
+    node_limit_memory(s->node, 2 * node_memory(s->node)); /* so little is kept anyway */
+    s->hold_bytes = EVENTS_BYTES_MAX / 4;
+    pass_ms(world, 1000);
+    ck_assert_uint_eq(s->stats.taken, taken);
+    ck_assert(log_reaches(index));
+    world_kill(world, far, false);
+    pass_ms(world, SNAPSHOT_SERVE_IDLE_MS + 1000);
+    ck_assert(!log_reaches(index));
+}
+END_TEST
+
 Suite *fetch_suite(void)
 {
     Suite *s = suite_create("fetch");
@@ -279,6 +418,12 @@ Suite *fetch_suite(void)
     tcase_add_test(t, to_ask_for_too_much_and_to_repeat_that_casts_no_doubt_on_a_file);
     tcase_add_test(t, what_cannot_be_sent_waits_for_the_question_to_be_repeated);
     tcase_add_test(t, a_new_question_may_come_at_any_moment);
+    tcase_add_test(t, one_snapshot_is_enough_though_the_leader_takes_others_meanwhile);
+    tcase_add_test(t, a_follower_that_has_caught_up_is_one_like_any_other);
+    tcase_add_test(t, values_that_compress_do_not_make_the_log_too_long);
+    tcase_add_test(t, the_log_goes_when_it_is_much_longer_than_the_state);
+    tcase_add_loop_test(t, the_log_goes_when_memory_is_short, 0, 2);
+    tcase_add_test(t, the_log_that_is_kept_is_no_reason_for_another_snapshot_until_the_follower_is_gone);
     suite_add_tcase(s, t);
     return s;
 }
