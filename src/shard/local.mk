@@ -60,6 +60,7 @@ libshard_a_SOURCES = \
 	src/shard/rounds.h \
 	src/shard/saved.c \
 	src/shard/saved.h \
+	src/shard/snapshot_due.c \
 	src/shard/snapshot_fetch.c \
 	src/shard/snapshot_load.c \
 	src/shard/snapshot_load.h \

@@ -41,6 +41,20 @@ struct suspicion {
     uint64_t at_ms;  /* 0: never */
 };
 
+/* ---- whose turn (snapshot_due.c) ---------------------------------------------------------------------- */
+
+/* Bytes that the journal may hold back. */
+uint64_t snapshots_hold(const struct snapshots *s);
+
+/* The journal holds back so much that no snapshot may be written slowly. */
+bool snapshots_are_urgent(const struct snapshots *s);
+
+/* How much of each group's log is kept in memory behind a snapshot, at most. */
+uint64_t snapshots_trailing_bytes(const struct snapshots *s);
+
+/* In each turn: begin those for which there is a reason, and room. */
+void snapshots_take_due(struct snapshots *s, uint64_t now_ms);
+
 /* ---- taking (snapshot_take.c) ------------------------------------------------------------------------- */
 
 enum take_state {
@@ -263,12 +277,6 @@ void snapshots_log_unread(const struct snapfile_id *id, dkv_err err);
 
 /* NULL: that file is not its group's one. */
 struct snapshot_marked *snapshots_marked(const struct snapshots *s, const struct snapfile_id *id);
-
-/* How much of each group's log is kept in memory behind a snapshot, at most. */
-uint64_t snapshots_trailing_bytes(const struct snapshots *s);
-
-/* The journal holds back so much that no snapshot may be written slowly. */
-bool snapshots_are_urgent(const struct snapshots *s);
 
 /* An attempt failed: the next begins after a pause that doubles each time. Attempts that fail together
  * count as one. */

@@ -206,7 +206,7 @@ static void run_check_states(const struct sim *s)
     }
 }
 
-/* By the rule at the head of shard/snapshots.c. Keys and values are few here: the files decide. */
+/* By the rule at the head of shard/snapshot_due.c. Keys and values are few here: the files decide. */
 static void run_check_disks(const struct sim *s)
 {
     const struct world *w = s->world;
