@@ -217,8 +217,8 @@ uint64_t group_slowest(const struct group *g);
  * one stands for when that is taken. */
 void group_note_fetch(struct group *g, uint64_t replica, uint64_t index);
 
-/* As group_slowest(), of the fetchers that were heard within SNAPSHOT_SERVE_IDLE_MS. Each counts as having
- * its snapshot already. */
+/* As group_slowest(), of the fetchers that were heard within SNAPSHOT_SERVE_IDLE_MS. One that the log does
+ * not reach counts as having its snapshot already. */
 uint64_t group_slowest_fetcher(const struct group *g);
 
 /* A follower needs entries that were stripped: the owner is to take a snapshot. */

@@ -315,13 +315,14 @@ void group_note_fetch(struct group *g, uint64_t replica, uint64_t index)
 
 uint64_t group_slowest_fetcher(const struct group *g)
 {
+    uint64_t whole = entrylog_whole_from(&g->log); /* its last entry is needed, too, for the term */
     uint64_t least = UINT64_MAX;
     for (const struct peer *p = g->peers; p < g->peers + REPLICAS_MAX && p->id != 0; p++) {
         uint64_t has = 0;
         if (p->fetches != 0 && g->now - p->heard_ms < SNAPSHOT_SERVE_IDLE_MS &&
             core_match(g->core, p->id, &has)) {
-            has = has > p->fetches ? has : p->fetches;
-            least = has + 1 >= entrylog_whole_from(&g->log) && has < least ? has : least;
+            has = has >= whole ? has : p->fetches;
+            least = has >= whole && has < least ? has : least;
         }
     }
     return least;

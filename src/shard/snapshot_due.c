@@ -196,8 +196,8 @@ static bool snapshots_keep_log(const struct snapshots *s, const struct seat *sea
            group_slowest_fetcher(replica_group(seat->replica)) < s->marked[seat->shard].id.index;
 }
 
-/* As snapshots_log_bytes() after a start, which reads all of it whole, also what is stripped now; but nothing
- * that the snapshot stands for. */
+/* As snapshots_log_bytes() after a start, which reads all of it whole, also what is stripped now; but not
+ * what is kept for a fetcher. */
 static uint64_t snapshots_replay_bytes(const struct snapshots *s, const struct seat *seat)
 {
     uint64_t shed = seat->replica == NULL ? 0 : group_log_shed(replica_group(seat->replica));

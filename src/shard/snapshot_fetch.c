@@ -84,6 +84,9 @@ static bool fetch_is_wanted(const struct fetch *f)
     if (f->replica == NULL || f->repair) {
         return f->replica != NULL && fetch_repairs(f->job.owner, f->replica, &m);
     }
+    if (f->state == FETCH_ASKING && replica_status(f->replica)->last > f->last) {
+        return false; /* it is sent the log after all, as when this offer crossed the news of an older file */
+    }
     uint64_t term = replica_status(f->replica)->term;
     if (f->state == FETCH_ASKING && m.term < term) {
         m.term = term; /* the new leader may offer the very same file: what is there is kept for it */
@@ -140,7 +143,7 @@ static bool fetch_takes_pieces(const struct fetch *f)
     return f->state == FETCH_ASKING || f->state == FETCH_WRITING;
 }
 
-/* As fetch_undo(), while it takes pieces: in the first turn in which no job writes. */
+/* As fetch_undo(), while it takes pieces: once no job writes, unless all is there by then. */
 static void fetch_quit(struct fetch *f, dkv_err err, const char *why)
 {
     f->quit = why;
@@ -433,6 +436,7 @@ static void fetch_begin(struct snapshots *s, struct replica *r, struct offer *o,
         .id = {.group = replica_shard(r), .index = m->snapshot.last_index, .term = m->snapshot.last_term},
         .words = words,
         .term = m->term,
+        .last = replica_status(r)->last,
         .source = o->from,
         .pipeline = {.slow_ms = s->node->config.election_ms / 3}, /* heartbeats may wait behind two */
         .began_ms = now_ms,

@@ -136,6 +136,7 @@ struct fetch {
     struct snapshot_words words;
     uint64_t term;    /* of the leader that offers it */
     struct buf offer; /* its last MESSAGE_SNAPSHOT, encoded */
+    uint64_t last;    /* index of the log here when it began */
     uint32_t source;  /* node that is asked */
     const char *quit; /* why it is to be given up once no job writes; static, or NULL */
     dkv_err quit_err;

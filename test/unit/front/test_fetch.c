@@ -318,6 +318,27 @@ START_TEST(one_snapshot_is_enough_though_the_leader_takes_others_meanwhile)
 }
 END_TEST
 
+/* The leader offers its newest one until it hears that the older one has come. */
+START_TEST(an_offer_that_crosses_the_good_news_costs_neither_the_log_nor_a_second_transfer)
+{
+    (void)fetching_slowly();
+    write_and_snapshot(600);
+    await_install(120000);
+    uint64_t newer = snapshots_at(leader)->marked[SHARD].id.index;
+    const struct fetch *f = &snapshots_at(far)->fetch;
+    for (uint64_t end_ms = world->now_ms + 1000; f->pipeline.n == 0;) {
+        ck_assert(world_step(world, end_ms));
+    }
+    ck_assert_uint_eq(f->id.index, newer);
+    for (uint64_t end_ms = world->now_ms + 20000; replica_status(f->replica)->last == f->last;) {
+        ck_assert(world_step(world, end_ms));
+    }
+    pass_ms(world, SNAPSHOT_FETCH_RETRY_MS + 200);
+    ck_assert_uint_lt(group_slowest_fetcher(leading()), newer);
+    ck_assert_int_eq(f->state, FETCH_IDLE);
+}
+END_TEST
+
 START_TEST(a_follower_that_has_caught_up_is_one_like_any_other)
 {
     (void)fetching(0);
@@ -419,6 +440,7 @@ Suite *fetch_suite(void)
     tcase_add_test(t, what_cannot_be_sent_waits_for_the_question_to_be_repeated);
     tcase_add_test(t, a_new_question_may_come_at_any_moment);
     tcase_add_test(t, one_snapshot_is_enough_though_the_leader_takes_others_meanwhile);
+    tcase_add_test(t, an_offer_that_crosses_the_good_news_costs_neither_the_log_nor_a_second_transfer);
     tcase_add_test(t, a_follower_that_has_caught_up_is_one_like_any_other);
     tcase_add_test(t, values_that_compress_do_not_make_the_log_too_long);
     tcase_add_test(t, the_log_goes_when_it_is_much_longer_than_the_state);
