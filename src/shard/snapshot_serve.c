@@ -264,22 +264,21 @@ static struct serving *serve_open(struct snapshots *s, uint32_t to, const struct
     return serve_take_place(s, to, m); /* asked again, until one is free */
 }
 
-static void serving_read(struct snapshots *s, struct serving *v, uint64_t now_ms)
+static void serving_read(struct snapshots *s, struct serving *v)
 {
     v->anew = v->question.offset == 0 && snapshots_marked(s, &v->question.id) != NULL;
-    v->asked_ms = now_ms;
     v->busy = true;
     snapshots_submit(s, &v->job, serving_read_work, serving_on_read);
 }
 
 /* With the next piece that a node waits for, if any. */
-static void serving_go_on(struct snapshots *s, struct serving *v, uint64_t now_ms)
+static void serving_go_on(struct snapshots *s, struct serving *v)
 {
     uint32_t piece = s->node->config.piece_bytes;
     if (!v->busy && v->sent < v->wanted) {
         v->question.offset = v->sent;
         v->question.length = v->wanted - v->sent < piece ? (uint32_t)(v->wanted - v->sent) : piece;
-        serving_read(s, v, now_ms);
+        serving_read(s, v);
     }
 }
 
@@ -312,9 +311,10 @@ void serve_fetch(struct snapshots *s, uint32_t from, const struct snapshot_fetch
         group_note_fetch(replica_group(r), follower->id, f->id.index);
     }
     v->number = f->number;
+    v->asked_ms = now_ms;
     v->sent = is_new || f->offset > v->sent ? f->offset : v->sent;
     v->wanted = f->length < v->bytes - f->offset ? f->offset + f->length : v->bytes;
-    serving_go_on(s, v, now_ms);
+    serving_go_on(s, v);
     serve_make_room(s);
 }
 
@@ -355,7 +355,8 @@ dkv_err serve_read(struct snapshots *s, struct snapshot_read *op, uint64_t now_m
     v->question.offset = op->offset;
     v->question.length = s->node->config.piece_bytes;
     v->reader = op;
-    serving_read(s, v, now_ms);
+    v->asked_ms = now_ms;
+    serving_read(s, v);
     return DKV_OK;
 }
 
@@ -385,7 +386,7 @@ void serve_turn(struct snapshots *s, uint64_t now_ms)
 {
     for (size_t i = 0; i < SNAPSHOT_SERVED_MAX; i++) {
         struct serving *v = &s->served[i];
-        serving_go_on(s, v, now_ms);
+        serving_go_on(s, v);
         if (v->to != 0 && !v->busy && now_ms - v->asked_ms >= SNAPSHOT_SERVE_IDLE_MS) {
             serving_close(s, v);
         }

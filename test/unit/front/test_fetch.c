@@ -229,6 +229,17 @@ START_TEST(a_question_is_sent_what_its_number_was_not_sent_yet)
 }
 END_TEST
 
+/* So it is when a link narrows under a full pipeline: nothing new is asked for until that has drained. */
+START_TEST(a_question_that_is_only_repeated_keeps_its_place)
+{
+    ck_assert_uint_eq(sent_for(7, 0, SNAPSHOT_PIPELINE_MAX), SNAPSHOT_PIPELINE_MAX);
+    for (unsigned come = 1; come < SNAPSHOT_PIPELINE_MAX; come++) {
+        pass_ms(world, SNAPSHOT_SERVE_IDLE_MS / 4);
+        ck_assert_uint_eq(sent_for(7, come, SNAPSHOT_PIPELINE_MAX - come), 0);
+    }
+}
+END_TEST
+
 START_TEST(to_ask_for_too_much_and_to_repeat_that_casts_no_doubt_on_a_file)
 {
     uint64_t taken = snapshots_at(leader)->stats.taken;
@@ -339,6 +350,18 @@ START_TEST(an_offer_that_crosses_the_good_news_costs_neither_the_log_nor_a_secon
 }
 END_TEST
 
+START_TEST(the_log_goes_when_another_node_leads)
+{
+    uint64_t index = fetching_slowly();
+    write_and_snapshot(600);
+    ck_assert(log_reaches(index));
+    ck_assert_int_eq(node_transfer(world->hosts[leader].node, SHARD, near), DKV_OK);
+    pass_ms(world, 500);
+    ck_assert_uint_eq(world_leader(world, SHARD), near);
+    ck_assert(!log_reaches(index));
+}
+END_TEST
+
 START_TEST(a_follower_that_has_caught_up_is_one_like_any_other)
 {
     (void)fetching(0);
@@ -436,11 +459,13 @@ Suite *fetch_suite(void)
     tcase_add_test(t, a_file_that_has_come_whole_may_be_gone_there);
     tcase_add_test(t, a_node_that_tells_no_numbers_is_asked_anew_for_each_piece);
     tcase_add_test(t, a_question_is_sent_what_its_number_was_not_sent_yet);
+    tcase_add_test(t, a_question_that_is_only_repeated_keeps_its_place);
     tcase_add_test(t, to_ask_for_too_much_and_to_repeat_that_casts_no_doubt_on_a_file);
     tcase_add_test(t, what_cannot_be_sent_waits_for_the_question_to_be_repeated);
     tcase_add_test(t, a_new_question_may_come_at_any_moment);
     tcase_add_test(t, one_snapshot_is_enough_though_the_leader_takes_others_meanwhile);
     tcase_add_test(t, an_offer_that_crosses_the_good_news_costs_neither_the_log_nor_a_second_transfer);
+    tcase_add_test(t, the_log_goes_when_another_node_leads);
     tcase_add_test(t, a_follower_that_has_caught_up_is_one_like_any_other);
     tcase_add_test(t, values_that_compress_do_not_make_the_log_too_long);
     tcase_add_test(t, the_log_goes_when_it_is_much_longer_than_the_state);
