@@ -94,11 +94,10 @@ static bool fetch_is_wanted(const struct fetch *f)
     return group_wants_snapshot(replica_group(f->replica), &m);
 }
 
-static void fetch_free_bufs(struct fetch *f)
+static void fetch_free_pieces(struct fetch *f)
 {
     buf_fini(&f->arrived);
     buf_fini(&f->writing);
-    buf_fini(&f->offer);
 }
 
 /* ---- giving up ---------------------------------------------------------------------------------------- */
@@ -116,7 +115,8 @@ static void fetch_undo_work(struct job *job)
 static void fetch_on_undone(struct snapshot_job *j)
 {
     struct fetch *f = fetch_of(j);
-    fetch_free_bufs(f);
+    fetch_free_pieces(f);
+    buf_fini(&f->offer);
     fetch_move(f, FETCH_IDLE);
 }
 
@@ -246,7 +246,7 @@ void fetch_durable(struct snapshots *s, uint64_t batch, uint64_t now_ms)
         return;
     }
     fetch_move(f, FETCH_IDLE);
-    fetch_free_bufs(f);
+    buf_fini(&f->offer);
     if (f->replica == NULL) {
         return; /* the node is closing */
     }
@@ -298,6 +298,7 @@ static void fetch_on_written(struct snapshot_job *j)
     } else if (f->replica == NULL) {
         fetch_undo(s, DKV_OK, "the replica is gone");
     } else if (f->file.bytes == f->words.bytes) {
+        fetch_free_pieces(f); /* loading needs the memory */
         fetch_move(f, FETCH_WHOLE);
         fetch_whole(s);
     } else {
@@ -634,6 +635,7 @@ void fetch_end(struct snapshots *s)
     struct fetch *f = &s->fetch;
     f->state = FETCH_IDLE;
     snapfile_abandon(&f->file);
-    fetch_free_bufs(f);
+    fetch_free_pieces(f);
+    buf_fini(&f->offer);
     image_free(&f->loaded.image);
 }
