@@ -101,7 +101,7 @@
 #define APPEND_BYTES_MAX      (1u << 20) /* entries of one AppendEntries, at least one entry */
 #define APPEND_ENTRIES_MAX    4096u
 #define LINK_APPENDS_BYTES    (4u << 20)  /* entries on their way to a node: shard/node_flow.c */
-#define LINK_READS_BYTES      (8u << 20)  /* over it long reads of that node wait; appends stay below */
+#define LINK_READS_BYTES      (8u << 20)  /* over it long reads of that node wait; appends alone stay below */
 #define LINK_WATCH_BYTES      (16u << 20) /* over it its watches wait, too; reads stay below */
 #define LINK_QUEUE_BYTES_MAX  (64u << 20) /* over it bulk is dropped: answers, requests, snapshots */
 #define LINK_URGENT_BYTES_MAX (4u << 20)

@@ -3,7 +3,8 @@
  * A link that does not drain is not filled further with entries: they are in the log anyway. Each group that
  * has sent bulk over a full link is told to hold what it has for that node (group_hold()), and goes on when
  * the link has drained to a quarter. So a node that does not read costs the others LINK_APPENDS_BYTES and one
- * append, answers and requests to it wait behind no more than that, and nothing is dropped and sent again.
+ * append, and nothing is dropped and sent again. Answers and requests to it wait behind no more than that,
+ * and the pieces of a snapshot that it has asked for (pipeline.h).
  *
  * Requests and answers may keep a link full for good. So groups also go on when all that was on it at the
  * hold has left: one append then gets through for each fill of the link.

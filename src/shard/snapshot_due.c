@@ -135,8 +135,9 @@ static bool snapshots_may_carry(const struct snapshots *s)
     return 2 * bytes <= snapshots_held(s);
 }
 
-/* A group that somebody fetches from is left alone for a while, or a slow follower would never catch up. One
- * that has no quorum may have nothing to take, and holds back the journal all the same. */
+/* A group that somebody fetches from is left alone for a while: behind a newer snapshot the log for that
+ * follower is kept only as far as memory allows (take_trailing()). One that has no quorum may have nothing to
+ * take, and holds back the journal all the same. */
 static void snapshots_take_pinning(struct snapshots *s, uint64_t now_ms)
 {
     uint32_t group = 0;

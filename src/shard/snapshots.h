@@ -9,7 +9,8 @@
  * again. The follower fetches: it asks the leader's node for a few pieces at a time (frames FETCH and PIECE,
  * pipeline.h), so that a broken connection costs no more than these, the receiver sets the pace, and
  * heartbeats and other groups go on. The file being fetched from is kept open until nobody has asked for a
- * while, though a newer one may replace it. A backup gets the same pieces, which clients ask for one by one.
+ * while, though a newer one may replace it; the log behind it then stays in memory, within bounds, so that
+ * one file is enough. A backup gets the same pieces, which clients ask for one by one.
  *
  * Receiving (snapshot_fetch.c): one at a time, in the order in which the groups' offers came. Pieces go to a
  * temporary file; when all are there it is published, read back, checked and made into a state, all by jobs;
