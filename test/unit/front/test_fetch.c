@@ -26,9 +26,10 @@ static uint64_t pieces_to(uint32_t node)
 }
 
 /* The far node is down, and the log that it lacks is gone. */
-static void setup(void)
+static void setup_with(uint64_t segment_bytes)
 {
     world = unstarted(3, 1);
+    world->segment_bytes = segment_bytes;
     world->snapshot_bytes = SNAPSHOT_BYTES;
     world->piece_bytes = PIECE;
     net_sim_calm(world->net);
@@ -41,6 +42,11 @@ static void setup(void)
     pass_ms(world, 1000);
     pieces = (snapshots_at(leader)->marked[SHARD].words.bytes + PIECE - 1) / PIECE;
     net_sim_move(world->net, far, TRIP_MS / 2);
+}
+
+static void setup(void)
+{
+    setup_with(SEGMENT_BYTES);
 }
 
 static void teardown(void)
@@ -295,6 +301,15 @@ static void write_and_snapshot(unsigned values)
     }
 }
 
+/* Values that take memory, and next to no room in the journal. */
+static void put_zeroes(const char *key)
+{
+    static const uint8_t zeroes[16 * PIECE];
+    struct asked a;
+    struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(zeroes, sizeof zeroes)};
+    ask(world, leader, &p, &a);
+}
+
 /* It will take a minute. Returns the index of the file. */
 static uint64_t fetching_slowly(void)
 {
@@ -377,14 +392,11 @@ END_TEST
 
 START_TEST(values_that_compress_do_not_make_the_log_too_long)
 {
-    static const uint8_t zeroes[16 * PIECE];
     uint64_t index = fetching_slowly();
     for (unsigned i = 0; group_log_bytes(leading()) < 2 * (uint64_t)EVENTS_BYTES_MAX; i++) {
-        struct asked a;
         char key[16];
         snprintf(key, sizeof key, "k%u", i);
-        struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(zeroes, sizeof zeroes)};
-        ask(world, leader, &p, &a);
+        put_zeroes(key);
     }
     write_and_snapshot(0);
     ck_assert_uint_lt(snapshots_at(leader)->marked[SHARD].words.bytes, EVENTS_BYTES_MAX / 2);
@@ -444,6 +456,64 @@ START_TEST(the_log_that_is_kept_is_no_reason_for_another_snapshot_until_the_foll
 }
 END_TEST
 
+/* ---- the next snapshot -------------------------------------------------------------------------------- */
+
+#define HOLD_BYTES (UINT64_C(2) << 20)
+
+static void setup_short_journal(void)
+{
+    setup_with(HOLD_BYTES / 8);
+    snapshots_at(leader)->hold_bytes = HOLD_BYTES;
+}
+
+static bool is_newest(uint64_t index)
+{
+    return snapshots_at(leader)->marked[SHARD].id.index == index && !take_has(snapshots_at(leader), SHARD);
+}
+
+/* In the second run somebody fetches. */
+START_TEST(for_a_fetch_the_journal_may_hold_back_twice_as_much)
+{
+    uint64_t index = _i == 0 ? snapshots_at(leader)->marked[SHARD].id.index : fetching_slowly();
+    uint64_t held = 0;
+    while (is_newest(index)) {
+        held = journal_held(world->hosts[leader].node->journal);
+        ck_assert_uint_lt(held, 3 * HOLD_BYTES);
+        put_noise(world, leader, 1, 16 * (size_t)PIECE);
+    }
+    ck_assert_uint_eq(held / HOLD_BYTES, 1 + (uint64_t)_i);
+}
+END_TEST
+
+START_TEST(for_a_fetch_the_log_may_take_twice_the_memory)
+{
+    const uint64_t most = SNAPSHOT_LOG_FACTOR * HOLD_BYTES;
+    uint64_t index = _i == 0 ? snapshots_at(leader)->marked[SHARD].id.index : fetching_slowly();
+    uint64_t bytes = 0;
+    while (is_newest(index)) {
+        bytes = group_log_bytes(leading());
+        ck_assert_uint_lt(bytes, SNAPSHOT_TRAILING_BYTES + 3 * most);
+        put_zeroes("k");
+    }
+    ck_assert_uint_eq((bytes - SNAPSHOT_TRAILING_BYTES + most / 4) / most, 1 + (uint64_t)_i);
+}
+END_TEST
+
+/* Now the log would not be kept behind it. */
+START_TEST(a_memory_that_is_nearly_full_waits_for_the_fetch)
+{
+    struct node *n = world->hosts[leader].node;
+    uint64_t index = fetching_slowly();
+    put_noise(world, leader, 64, 16 * (size_t)PIECE);
+    node_limit_memory(n, node_memory(n) / 10 * 11);
+    pass_ms(world, 1000);
+    ck_assert(is_newest(index));
+    world_kill(world, far, false);
+    pass_ms(world, SNAPSHOT_SERVE_IDLE_MS + 1000);
+    ck_assert(!is_newest(index));
+}
+END_TEST
+
 Suite *fetch_suite(void)
 {
     Suite *s = suite_create("fetch");
@@ -471,6 +541,13 @@ Suite *fetch_suite(void)
     tcase_add_test(t, the_log_goes_when_it_is_much_longer_than_the_state);
     tcase_add_loop_test(t, the_log_goes_when_memory_is_short, 0, 2);
     tcase_add_test(t, the_log_that_is_kept_is_no_reason_for_another_snapshot_until_the_follower_is_gone);
+    tcase_add_test(t, a_memory_that_is_nearly_full_waits_for_the_fetch);
+    suite_add_tcase(s, t);
+    t = tcase_create("short journal");
+    tcase_set_timeout(t, 60);
+    tcase_add_checked_fixture(t, setup_short_journal, teardown);
+    tcase_add_loop_test(t, for_a_fetch_the_journal_may_hold_back_twice_as_much, 0, 2);
+    tcase_add_loop_test(t, for_a_fetch_the_log_may_take_twice_the_memory, 0, 2);
     suite_add_tcase(s, t);
     return s;
 }
