@@ -154,9 +154,11 @@ static bool brute_once_in(struct rng *rng, unsigned n)
 
 static struct brute_op brute_make_call(struct rng *rng, const struct brute_mix *mix)
 {
-    static const enum model_verb verbs[] = {MODEL_PUT, MODEL_PUT,    MODEL_GET, MODEL_GET,
-                                            MODEL_GET, MODEL_DELETE, MODEL_CAS, MODEL_INCR};
-    struct brute_op op = {.verb = verbs[rng_below(rng, 8)]};
+    static const enum model_verb verbs[2][8] = {
+        {MODEL_PUT, MODEL_PUT, MODEL_GET, MODEL_GET, MODEL_GET, MODEL_DELETE, MODEL_CAS, MODEL_INCR},
+        {MODEL_PUT, MODEL_GET, MODEL_DELETE, MODEL_CAS, MODEL_CAS, MODEL_CAS, MODEL_INCR, MODEL_INCR},
+    };
+    struct brute_op op = {.verb = verbs[mix->chains][rng_below(rng, 8)]};
     unsigned x = (unsigned)rng_below(rng, mix->moments);
     unsigned y = (unsigned)rng_below(rng, mix->moments);
     op.call = x < y ? x : y;
@@ -206,7 +208,10 @@ unsigned brute_make(struct rng *rng, const struct brute_mix *mix, struct brute_o
         struct brute_state before = state;
         static char read[BRUTE_OPS_MAX][sizeof state.text]; /* until the next history */
         memcpy(read[i], before.text, sizeof read[i]);
-        bool lost = brute_once_in(rng, mix->unknown_in) && brute_once_in(rng, 2);
+        if (mix->chains && ops[i].verb == MODEL_CAS && !brute_once_in(rng, 4)) {
+            ops[i].a = before.there ? read[i] : NULL;
+        }
+        bool lost = !mix->chains && brute_once_in(rng, mix->unknown_in) && brute_once_in(rng, 2);
         ops[i].outcome = brute_answer(&ops[i], lost ? &before : &state, &ops[i].result);
         if (ops[i].verb == MODEL_GET) {
             ops[i].a = ops[i].outcome == MODEL_OK ? read[i] : NULL;

@@ -29,6 +29,7 @@ struct brute_mix {
     unsigned moments;    /* calls and returns fall on these; fewer make more overlap */
     unsigned liar_in;    /* one answer of so many is made up; 0: none */
     unsigned unknown_in; /* one outcome of so many is unknown; 0: none */
+    bool chains;         /* most are a cas or an incr that goes on from the one before, in doubt or not */
 };
 
 /* A history of one key, as a register with these overlaps would have answered, but for the liars. Returns

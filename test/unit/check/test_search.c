@@ -70,6 +70,21 @@ START_TEST(longer_random_histories_agree_with_brute_force_too)
 }
 END_TEST
 
+/* Often several writes of unknown outcome have to come before an answer fits, each needing the one before. */
+START_TEST(chains_of_writes_in_doubt_agree_with_brute_force)
+{
+    const struct brute_mix mix = {.ops_max = 7,
+                                  .values = 3 + (unsigned)_i,
+                                  .moments = 6,
+                                  .liar_in = 4,
+                                  .unknown_in = 2,
+                                  .chains = true};
+    unsigned ordered = compare(&mix, 10000, SEED);
+    ck_assert_uint_gt(ordered, 1000);
+    ck_assert_uint_lt(ordered, 9000);
+}
+END_TEST
+
 /* ---- cost --------------------------------------------------------------------------------------------- */
 
 struct maker {
@@ -156,6 +171,19 @@ START_TEST(puts_that_are_read_while_many_overlap_are_ordered_by_their_reads)
     add_get(&m, 0, 200000, 200001);
     add_get(&m, 1, 200002, 200003);
     expect(&m, SEARCH_VIOLATION, 100000);
+}
+END_TEST
+
+START_TEST(reads_that_fit_are_no_burden_however_many_overlap)
+{
+    enum { N = 1000 };
+    struct maker m = maker_new();
+    add_put(&m, 0, 0, 1);
+    for (unsigned i = 0; i < N; i++) {
+        add_get(&m, 0, 2, 100);
+    }
+    add(&m, (struct model_op){.verb = MODEL_GET, .outcome = MODEL_NOT_FOUND}, 200, 201);
+    expect(&m, SEARCH_VIOLATION, 10);
 }
 END_TEST
 
@@ -248,12 +276,14 @@ Suite *search_suite(void)
     tcase_set_timeout(brute, 120);
     tcase_add_loop_test(brute, random_histories_agree_with_brute_force, 0, sizeof small / sizeof small[0]);
     tcase_add_test(brute, longer_random_histories_agree_with_brute_force_too);
+    tcase_add_loop_test(brute, chains_of_writes_in_doubt_agree_with_brute_force, 0, 4);
     suite_add_tcase(suite, brute);
     TCase *cost = tcase_create("cost");
     tcase_set_timeout(cost, 60);
     tcase_add_test(cost, a_long_history_with_few_at_a_time_costs_a_state_an_operation);
     tcase_add_test(cost, puts_that_nobody_reads_are_no_burden_however_many_overlap);
     tcase_add_test(cost, puts_that_are_read_while_many_overlap_are_ordered_by_their_reads);
+    tcase_add_test(cost, reads_that_fit_are_no_burden_however_many_overlap);
     tcase_add_loop_test(cost, over_the_limit_the_verdict_is_undecided_and_never_a_wrong_one, 0, 2);
     tcase_add_test(cost, a_check_survives_every_failed_allocation);
     tcase_add_test(cost, each_key_has_its_own_verdict);
