@@ -135,6 +135,51 @@ START_TEST(the_log_holds_what_a_naive_twin_holds)
 }
 END_TEST
 
+/* Long terms and few configurations, so that stripped chunks can share their place, or just cannot. */
+static void append_terms(struct entrylog *log, struct entry *twin, struct rng *rng, uint64_t last)
+{
+    uint64_t term = 1;
+    for (uint64_t i = log->last + 1; i <= last; i++) {
+        bool begins_chunk = i % 512 == 1;
+        term += rng_below(rng, begins_chunk ? 4 : 4000) == 0;
+        twin[i] = (struct entry){.term = term,
+                                 .type = rng_below(rng, 2000) == 0 ? ENTRY_CHANGE : ENTRY_COMMAND,
+                                 .data = slice_str("data")};
+        ck_assert_int_eq(entrylog_append(log, &twin[i], 1), DKV_OK);
+    }
+}
+
+START_TEST(of_a_stripped_log_is_left_what_a_naive_twin_has)
+{
+    struct rng rng = {20270103};
+    struct entrylog log = {0};
+    static struct entry twin[TWIN_MAX + 1];
+    for (int round = 0; round < 100; round++) {
+        uint64_t stripped = rng_below(&rng, 1000);
+        entrylog_restart(&log, stripped);
+        ck_assert_uint_eq(log.shed, 0);
+        append_terms(&log, twin, &rng, TWIN_MAX);
+        while (stripped < TWIN_MAX - 1500) {
+            stripped += rng_below(&rng, 1500);
+            entrylog_strip(&log, stripped);
+            entrylog_forget(&log, log.base + rng_below(&rng, (stripped - log.base) / 4 + 1));
+            ck_assert_uint_eq(entrylog_whole_from(&log), stripped + 1);
+            ck_assert_uint_eq(log.shed, (stripped - log.base) * (log.bytes / (TWIN_MAX - stripped)));
+        }
+        for (uint64_t i = log.base + 1; i <= TWIN_MAX; i++) {
+            const struct entry *e = entrylog_at(&log, i);
+            bool has_data = i > stripped || twin[i].type == ENTRY_CHANGE;
+            ck_assert_uint_eq(e->term, twin[i].term);
+            ck_assert_int_eq(e->type, twin[i].type);
+            ck_assert(slice_eq(e->data, has_data ? twin[i].data : slice_of(NULL, 0)));
+        }
+        entrylog_cut(&log, stripped + 1);
+        ck_assert_uint_eq(log.bytes, 0);
+    }
+    entrylog_fini(&log);
+}
+END_TEST
+
 static size_t allocated(void)
 {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -169,6 +214,21 @@ START_TEST(what_is_cut_stripped_or_forgotten_is_freed)
     ck_assert_uint_lt(allocated() - before, 5 * BYTES);
     entrylog_fini(&log);
     ck_assert_uint_lt(allocated(), before + BYTES);
+}
+END_TEST
+
+START_TEST(what_is_stripped_of_one_term_takes_next_to_no_memory)
+{
+    enum { N = 100000 };
+    struct entrylog log = {0};
+    const struct entry e = {.term = 1, .type = ENTRY_COMMAND, .data = slice_str("data")};
+    size_t before = allocated();
+    for (int i = 0; i < N; i++) {
+        ck_assert_int_eq(entrylog_append(&log, &e, 1), DKV_OK);
+    }
+    entrylog_strip(&log, N);
+    ck_assert_uint_lt(allocated(), before + N);
+    entrylog_fini(&log);
 }
 END_TEST
 
@@ -225,7 +285,9 @@ Suite *entrylog_suite(void)
     TCase *t = tcase_create("entrylog");
     tcase_add_test(t, the_log_holds_what_a_naive_twin_holds);
     tcase_add_test(t, a_stripped_log_knows_its_terms);
+    tcase_add_test(t, of_a_stripped_log_is_left_what_a_naive_twin_has);
     tcase_add_test(t, what_is_cut_stripped_or_forgotten_is_freed);
+    tcase_add_test(t, what_is_stripped_of_one_term_takes_next_to_no_memory);
     tcase_add_test(t, an_append_without_memory_leaves_the_log_as_it_was);
     tcase_add_test(t, a_queue_keeps_its_order_while_it_grows_and_wraps);
     suite_add_tcase(s, t);
