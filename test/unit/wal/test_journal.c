@@ -195,11 +195,13 @@ START_TEST(a_long_batch_is_written_packed_and_leaves_no_backlog)
 {
     rig.config.segment_bytes = 16 * SMALL;
     rig_must_open(&rig);
-    rig_entries(&rig, 0, 1, 20, 1000);
-    rig_write(&rig);
-    ck_assert_uint_eq(rig.durable, 1);
-    ck_assert_uint_lt(used(1), 10000);
-    ck_assert_uint_eq(journal_backlog(rig.journal), 0);
+    for (uint64_t n = 1; n <= 2; n++) { /* the second is made of the first one's memory */
+        rig_entries(&rig, 0, rig.last[0] + 1, 20, 1000);
+        rig_write(&rig);
+        ck_assert_uint_eq(rig.durable, n);
+        ck_assert_uint_lt(used(1), n * 10000);
+        ck_assert_uint_eq(journal_backlog(rig.journal), 0);
+    }
 }
 END_TEST
 

@@ -411,7 +411,8 @@ START_TEST(a_new_replica_or_a_received_snapshot_ends_a_pin)
 }
 END_TEST
 
-START_TEST(a_new_replica_does_not_inherit_the_commit_index_of_the_old_one_by_a_restart)
+/* The second run has a restart between them. */
+START_TEST(a_new_replica_does_not_inherit_the_commit_index_of_the_old_one)
 {
     struct twin t;
     twin_init(&t, 6);
@@ -422,8 +423,10 @@ START_TEST(a_new_replica_does_not_inherit_the_commit_index_of_the_old_one_by_a_r
     journal_set_commit(t.rig.journal, 2, 2);
     rig_write(&t.rig);
     twin_replica(&t, 2);
-    rig_close(&t.rig);
-    twin_begin_life(&t, twin_open(&t, 6));
+    if (_i == 1) {
+        rig_close(&t.rig);
+        twin_begin_life(&t, twin_open(&t, 6));
+    }
     twin_entry(&t, 2, 1);
     journal_set_commit(t.rig.journal, 2, 1);
     rig_write(&t.rig);
@@ -600,7 +603,7 @@ Suite *letgo_suite(void)
     tcase_add_test(t, a_batch_leaves_nothing_of_the_page_in_which_it_ends);
     tcase_add_test(t, entries_that_cannot_be_released_are_carried_whole_or_not_at_all);
     tcase_add_test(t, a_new_replica_or_a_received_snapshot_ends_a_pin);
-    tcase_add_test(t, a_new_replica_does_not_inherit_the_commit_index_of_the_old_one_by_a_restart);
+    tcase_add_loop_test(t, a_new_replica_does_not_inherit_the_commit_index_of_the_old_one, 0, 2);
     tcase_add_test(t, what_must_be_carried_never_fills_what_it_empties);
     tcase_add_test(t, every_flip_in_segments_made_of_old_ones_is_noticed_or_harmless);
     tcase_add_test(t, a_journal_is_read_without_being_touched_by_whomever);
