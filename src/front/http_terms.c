@@ -4,6 +4,7 @@
 
 #include "base/deadline.h"
 #include "base/hash.h"
+#include "base/le.h"
 #include "base/limits.h"
 #include "front/once.h"
 
@@ -198,8 +199,7 @@ static void http_identify(struct http_call *c, struct slice key)
     if (buf_ok(&all)) {
         for (size_t i = 0; i < sizeof q->id.client; i += sizeof(uint64_t)) {
             all.data[0] = (uint8_t)i;
-            uint64_t hash = hash64(buf_slice(&all));
-            memcpy(q->id.client + i, &hash, sizeof hash);
+            le_put(q->id.client + i, hash64(buf_slice(&all)), sizeof(uint64_t));
         }
         q->id.sequence = 1;
         q->id.lowest_unanswered = 1;

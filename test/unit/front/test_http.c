@@ -389,6 +389,21 @@ END_TEST
 
 #define ONCE HOST "Idempotency-Key: 1a\n\n"
 
+/* The next copy may come to a node of another version or byte order. */
+START_TEST(an_idempotency_key_is_the_same_identity_on_every_machine)
+{
+    struct request q = {.op = OP_INCR, .key = slice_str("n"), .delta = 1};
+    q.id = (struct write_id){.sequence = 1, .lowest_unanswered = 1};
+    memcpy(q.id.client, "\xd8\x79\xd3\x9c\x67\x58\xac\x2a\x53\xa8\x78\xb5\x71\x82\xdd\xd3",
+           sizeof q.id.client);
+    q.until = w->now_ms + w->hosts[1].clock_ms + WRITE_LIFE_MS;
+    struct asked a;
+    ask(w, 1, &q, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
+    check(2, "POST /v1/incr/n\n" ONCE, "200 {\"status\":\"ok\",\"value\":1,*");
+}
+END_TEST
+
 /* In one shard; {t}a was put once before. */
 static const struct {
     const char *first;
@@ -675,6 +690,7 @@ Suite *http_suite(void)
     tcase_add_test(t, an_etag_is_a_condition_that_survives_a_new_key_of_the_same_version);
     tcase_add_test(t, a_link_from_elsewhere_leads_to_no_data);
     tcase_add_test(t, a_request_that_comes_again_is_answered_as_the_first_at_any_node);
+    tcase_add_test(t, an_idempotency_key_is_the_same_identity_on_every_machine);
     tcase_add_loop_test(t, two_different_writes_with_one_idempotency_key_are_both_done, 0,
                         sizeof twins / sizeof twins[0]);
     tcase_add_test(t, a_request_whose_body_took_a_minute_is_not_done);
