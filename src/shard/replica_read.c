@@ -1,6 +1,7 @@
 /* replica_read.c - reads of a replica, until the state may be read: rounds, and how old the state may be
  * (replica.h). */
 #include "base/hash.h"
+#include "base/le.h"
 #include "shard/replica_internal.h"
 
 void replica_init_reads(struct replica *r)
@@ -179,10 +180,14 @@ static void replica_confirm(struct replica *r, uint64_t index)
     replica_serve_reads(r);
 }
 
-/* A number that stands for these voters. */
+/* A number that stands for these voters, also on other nodes: the electorate of PROTOCOL.md. */
 static uint64_t voters_hash(const uint64_t *voters, size_t n)
 {
-    return hash64(slice_of(voters, n * sizeof voters[0]));
+    uint8_t bytes[REPLICAS_MAX * sizeof voters[0]] = {0};
+    for (size_t i = 0; i < n; i++) {
+        le_put(bytes + i * sizeof voters[0], voters[i], sizeof voters[0]);
+    }
+    return hash64(slice_of(bytes, n * sizeof voters[0]));
 }
 
 /* The bit of that voter among those that the round began with; 0: it is none. */

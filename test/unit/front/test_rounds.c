@@ -2,6 +2,7 @@
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
+#include "base/hash.h"
 #include "shard/replica_watch.h"
 #include "shard/rounds.h"
 
@@ -81,6 +82,24 @@ START_TEST(where_two_are_no_majority_all_are_asked)
 {
     struct world *w = with_replicas(5);
     ck_assert_uint_eq(asked_for_a_read(w, follower_of(w)), 4);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(the_electorate_is_hashed_from_little_endian_ids)
+{
+    struct world *w = with_replicas(3);
+    struct replica *r = node_replica(w->hosts[world_leader(w, SHARD)].node, SHARD);
+    uint64_t voters[REPLICAS_MAX];
+    size_t n = group_voters(replica_group(r), voters);
+    struct buf ids = {0};
+    for (size_t i = 0; i < n; i++) {
+        buf_put_u64(&ids, voters[i]);
+    }
+    struct round_question q = {
+        .term = replica_status(r)->term, .leader = replica_self(r), .electorate = hash64(buf_slice(&ids))};
+    ck_assert(replica_confirms(r, w->now_ms, &q).yes);
+    buf_fini(&ids);
     world_free(w);
 }
 END_TEST
@@ -371,6 +390,7 @@ Suite *rounds_suite(void)
     tcase_add_test(t, a_follower_of_three_asks_its_leader_alone);
     tcase_add_test(t, nodes_far_apart_read_as_well);
     tcase_add_test(t, where_two_are_no_majority_all_are_asked);
+    tcase_add_test(t, the_electorate_is_hashed_from_little_endian_ids);
     tcase_add_test(t, a_leader_agrees_only_with_who_knows_its_term_and_its_voters);
     tcase_add_test(t, only_a_yes_to_this_very_round_confirms_a_read);
     tcase_add_test(t, a_majority_without_the_leader_confirms_no_read);
