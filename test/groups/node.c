@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 
+#include <endian.h>
 #include <inttypes.h>
 
 #define ELECTION_MS       150u
@@ -503,9 +504,9 @@ void node_propose(struct sim_node *n, size_t group)
     if (!node_leads(n, group, &status)) {
         return;
     }
-    data[0] = ++w->commands;
+    data[0] = htole64(++w->commands); /* so that a seed runs alike in any byte order */
     for (size_t i = 1; i < sizeof(data) / sizeof(data[0]); i++) {
-        data[i] = rng_next(&w->rng);
+        data[i] = htole64(rng_next(&w->rng));
     }
     size_t count = 1 + world_below(w, 8);
     for (size_t i = 0; i < count; i++) {
