@@ -15,6 +15,9 @@ PKG_PROG_PKG_CONFIG
 
 AC_DEFINE([DKV_VERSION], ["AC_PACKAGE_VERSION"], [The version of dkv])
 
+dnl Numbers of 64 bits are kept in size_t, and the limit of memory knows no address space.
+AC_COMPILE_IFELSE([AC_LANG_PROGRAM([[char has_64_bits[sizeof(void *) >= 8 ? 1 : -1];]])], [],
+  [AC_MSG_ERROR([dkv needs a 64-bit platform, and $CC does not compile for one])])
 
 dnl --- options -------------------------------------------------------------------------------------------
 AC_ARG_ENABLE([sanitize],
