@@ -301,6 +301,17 @@ START_TEST(a_record_that_makes_no_sense_in_its_table_is_refused)
 }
 END_TEST
 
+START_TEST(a_key_that_is_newer_than_its_snapshot_is_noticed_before_older_ones)
+{
+    struct state *s = state_new(STREAM_SHARD, ring);
+    struct state_item newer = {.table = STATE_KEYS, .key = slice_str("a"), .id = 4, .version = 1};
+    ck_assert_int_eq(state_load(s, &newer), DKV_OK);
+    ck_assert_int_eq(load(s, STATE_KEYS, slice_str("b"), 0), DKV_OK);
+    ck_assert_int_eq(state_loaded(s, 3, 9), DKV_MALFORMED);
+    state_free(s);
+}
+END_TEST
+
 START_TEST(a_key_or_lock_of_another_shard_is_not_loaded)
 {
     struct state *s = state_new(STREAM_SHARD + 1, ring);
@@ -368,6 +379,7 @@ Suite *snapshot_tables_suite(void)
     tcase_add_test(t, damage_to_a_stream_of_version_2_is_noticed);
     tcase_add_test(t, a_stream_of_version_2_that_makes_no_sense_is_refused);
     tcase_add_test(t, a_record_that_makes_no_sense_in_its_table_is_refused);
+    tcase_add_test(t, a_key_that_is_newer_than_its_snapshot_is_noticed_before_older_ones);
     tcase_add_test(t, a_key_or_lock_of_another_shard_is_not_loaded);
     tcase_add_test(t, every_failed_allocation_while_loading_is_told);
     tcase_add_test(t, the_released_snapshot_of_version_2_is_read);
