@@ -1,15 +1,15 @@
 /* node.c - one node: a journal on a disk that forgets, and a place for a replica of every group. */
 #include "groups/oracle.h"
 
+#include "base/le.h"
 #include "base/limits.h"
 #include "base/mem.h"
 
-#include <endian.h>
 #include <inttypes.h>
 
 #define ELECTION_MS       150u
 #define HEARTBEAT_MS      30u
-#define COMMAND_BYTES_MAX 300u
+#define COMMAND_BYTES_MAX 296u /* whole words of 8 */
 
 void node_init(struct sim_world *w, uint64_t id)
 {
@@ -500,18 +500,17 @@ void node_propose(struct sim_node *n, size_t group)
     struct sim_world *w = n->world;
     struct group_status status;
     struct slice commands[8];
-    uint64_t data[COMMAND_BYTES_MAX / sizeof(uint64_t)];
+    const size_t word = sizeof(uint64_t);
+    uint8_t data[COMMAND_BYTES_MAX];
     if (!node_leads(n, group, &status)) {
         return;
     }
-    data[0] = htole64(++w->commands); /* so that a seed runs alike in any byte order */
-    for (size_t i = 1; i < sizeof(data) / sizeof(data[0]); i++) {
-        data[i] = htole64(rng_next(&w->rng));
+    for (size_t at = 0; at < sizeof data; at += word) {
+        le_put(data + at, at == 0 ? ++w->commands : rng_next(&w->rng), word);
     }
     size_t count = 1 + world_below(w, 8);
     for (size_t i = 0; i < count; i++) {
-        commands[i] =
-            slice_of((const uint8_t *)data, sizeof(data[0]) + world_below(w, sizeof(data) - sizeof(data[0])));
+        commands[i] = slice_of(data, word + world_below(w, sizeof data - word));
     }
     uint64_t first;
     dkv_err err = group_propose(n->places[group].group, w->now, commands, count, &first);

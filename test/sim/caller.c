@@ -1,6 +1,7 @@
 /* caller.c - see caller.h. The transport of a client as client/uv.c is one, with the simulator's streams. */
 #include "sim/caller.h"
 
+#include "base/le.h"
 #include "base/mem.h"
 #include "client/client_internal.h"
 
@@ -31,7 +32,7 @@ struct caller *caller_new(struct world *w, uint64_t timeout_ms, uint32_t first, 
         nodes[i] =
             (struct address){.host = WORLD_HOST, .port = (uint16_t)(i + 1)}; /* a node's port is its id */
     }
-    memcpy(random.identity, &seed, sizeof seed);
+    le_put(random.identity, seed, sizeof seed);
     dkv_err err = client_core_init(&c->core, &config, &random);
     ensure(err == DKV_OK);
     c->world = w;

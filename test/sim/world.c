@@ -2,6 +2,7 @@
 #include "sim/world.h"
 
 #include "base/deadline.h"
+#include "base/le.h"
 #include "base/mem.h"
 #include "lib/sweep_all.h"
 #include "shard/node_internal.h"
@@ -296,7 +297,7 @@ static void host_fill_config(struct host *h, struct node_config *out)
         .on_change = host_on_change,
         .on_fatal = host_on_fatal,
     };
-    memcpy(out->incarnation, &random[2], sizeof out->incarnation);
+    le_put(le_put(out->incarnation, random[2], 8), random[3], 8);
 }
 
 static bool host_open(struct host *h)
