@@ -308,6 +308,7 @@ static void put_zeroes(const char *key)
     struct asked a;
     struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(zeroes, sizeof zeroes)};
     ask(world, leader, &p, &a);
+    ck_assert_int_eq(a.reply.err, DKV_OK);
 }
 
 /* It will take a minute. Returns the index of the file. */

@@ -86,6 +86,7 @@ START_TEST(where_two_are_no_majority_all_are_asked)
 }
 END_TEST
 
+/* As PROTOCOL.md has it. The order of the bytes shows only on a big-endian machine. */
 START_TEST(the_electorate_is_hashed_from_little_endian_ids)
 {
     struct world *w = with_replicas(3);

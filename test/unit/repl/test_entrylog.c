@@ -140,7 +140,7 @@ static void append_terms(struct entrylog *log, struct entry *twin, struct rng *r
 {
     uint64_t term = 1;
     for (uint64_t i = log->last + 1; i <= last; i++) {
-        bool begins_chunk = i % 512 == 1;
+        bool begins_chunk = i % 512 == 1; /* CHUNK_ENTRIES of entrylog.c */
         term += rng_below(rng, begins_chunk ? 4 : 4000) == 0;
         twin[i] = (struct entry){.term = term,
                                  .type = rng_below(rng, 2000) == 0 ? ENTRY_CHANGE : ENTRY_COMMAND,
