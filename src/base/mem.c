@@ -12,6 +12,10 @@
 #define HEAP_STEP_BYTES (64 << 20)
 #define HUGE_PAGE_BYTES ((uintptr_t)2 << 20)
 
+/* From which length on glibc may map a piece by itself: the least and the most that it would choose. */
+#define MAP_BYTES_LEAST (128 << 10)
+#define MAP_BYTES_MOST  (32 << 20)
+
 /* glibc's malloc() keeps freed pieces up to this long at hand, where its calloc() does not look for them. */
 #define SMALL_BYTES 1024u
 
@@ -119,6 +123,11 @@ void mem_for_much_data(void)
     mallopt(M_TRIM_THRESHOLD, 1 << 30);
     mallopt(M_TOP_PAD, HEAP_STEP_BYTES);
     atomic_store_explicit(&heap_end, (uintptr_t)sbrk(0), memory_order_relaxed);
+}
+
+void mem_keep_long(bool keeps)
+{
+    mallopt(M_MMAP_THRESHOLD, keeps ? MAP_BYTES_MOST : MAP_BYTES_LEAST);
 }
 
 bool mem_has_failed(void)

@@ -47,6 +47,10 @@ static inline void mem_prefetch(const void *p, size_t len)
  * thread is started. */
 void mem_for_much_data(void);
 
+/* After that, a long piece that the heap has no room for is mapped by itself and given back when it is freed.
+ * True: from now on the heap grows for it instead, and the next one causes no page faults. Not cheap. */
+void mem_keep_long(bool keeps);
+
 /* An allocation has failed in this process, at any time. */
 bool mem_has_failed(void);
 

@@ -2,12 +2,15 @@
 #include "dkvd/defrag.h"
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "shard/node_stats.h"
 
 #include <inttypes.h>
 
 #define DEFRAG_LOOK_MS    20u
 #define DEFRAG_WORTH_PART 8u /* of the limit */
+
+#define DEFRAG_AMPLE_BYTES ((uint64_t)1 << 30) /* free under the limit */
 
 /* A new peak is higher than the last by this part of the limit, and a huge page. */
 #define DEFRAG_PEAK_PART  128u
@@ -17,6 +20,15 @@
 #define DEFRAG_PACE_RATIO  4u
 #define DEFRAG_PART_US_MIN 200u
 #define DEFRAG_PART_US_MAX 10000u
+
+static void defrag_place_long(struct defrag *d, const struct router *r)
+{
+    bool is_ample = router_memory(r) + DEFRAG_AMPLE_BYTES < router_memory_limit(r);
+    if (is_ample != d->is_ample) {
+        d->is_ample = is_ample;
+        mem_keep_long(is_ample);
+    }
+}
 
 static void defrag_look(struct defrag *d, const struct router *r, uint64_t now_ms)
 {
@@ -90,6 +102,7 @@ bool defrag_turn(struct defrag *d, const struct router *r, uint64_t now_ms)
 {
     if (now_ms - d->looked_ms >= DEFRAG_LOOK_MS) {
         d->looked_ms = now_ms;
+        defrag_place_long(d, r);
         defrag_look(d, r, now_ms);
     }
     return d->pace != DEFRAG_IDLE && defrag_part(d, r, now_ms);

@@ -10,6 +10,9 @@
  * Urgent ones alone would cost a little growth each time, for the wide holes stay with the process. Either
  * way a node that has nothing else to do sweeps with a whole processor.
  *
+ * Long values and buffers leave holes, too, unless each is mapped by itself; but that costs a page fault for
+ * every 4 KiB of every copy. So the heap grows for them as long as a GiB is free under the limit.
+ *
  * What can go wrong: buffers and views make a process grow, too, and no sweep helps; as each needs a new
  * peak, few are in vain. Views keep what is moved; when those of one state keep as much as a sweep is worth,
  * it waits for their end. Without /proc there are no sweeps. Figures: doc/notes/store.md. */
@@ -27,6 +30,7 @@ struct defrag {
     uint64_t peak;          /* bytes resident, when last that had risen by a step */
     struct sweep_load most; /* seen over the limit, since the last sweep began */
     enum defrag_pace pace;
+    bool is_ample; /* what mem_keep_long() was told last */
 
     /* of a sweep */
     uint64_t began_ms;

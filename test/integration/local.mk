@@ -46,6 +46,7 @@ integration_tests = \
 	test/integration/log-dump.sh \
 	test/integration/logs.sh \
 	test/integration/long-timeout.sh \
+	test/integration/long-values.sh \
 	test/integration/lost-directory.sh \
 	test/integration/lost-files.sh \
 	test/integration/manuals.sh \

@@ -131,6 +131,18 @@ START_TEST(what_a_sweep_takes_itself_is_no_reason_for_another)
 }
 END_TEST
 
+/* What that does is shown by test/integration/long-values.sh. */
+START_TEST(the_heap_grows_for_long_pieces_only_while_a_gib_is_free)
+{
+    router_set_limits(world->hosts[1].router, &(struct router_limits){.memory = 1024 * MIB + VALUES * MIB});
+    ck_assert_int_eq(sweep_at(0), DEFRAG_IDLE);
+    ck_assert(defrag.is_ample);
+    put_values();
+    ck_assert_int_eq(sweep_at(0), DEFRAG_IDLE);
+    ck_assert(!defrag.is_ample);
+}
+END_TEST
+
 START_TEST(enough_deletes_bring_one_calm_sweep)
 {
     put_values();
@@ -202,6 +214,7 @@ Suite *defrag_suite(void)
     tcase_add_test(t, a_process_that_has_much_more_than_it_counts_is_swept_at_each_new_peak_over_the_limit);
     tcase_add_test(t, a_process_that_counts_nearly_all_that_it_has_is_not_swept);
     tcase_add_test(t, what_a_sweep_takes_itself_is_no_reason_for_another);
+    tcase_add_test(t, the_heap_grows_for_long_pieces_only_while_a_gib_is_free);
     tcase_add_test(t, enough_deletes_bring_one_calm_sweep);
     tcase_add_test(t, a_calm_sweep_becomes_urgent_at_the_next_look);
     tcase_add_loop_test(t, a_part_takes_its_share_of_the_turn_within_bounds, 0,

@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# A node with a GiB to spare uses the memory of long values again. One with less has the kernel give it new pages for each
+# copy, and gives them back.
+# Plain: a sanitizer has an allocator of its own.
+source "$(dirname "$0")/../lib/cluster.sh"
+NODES=1
+REPLICAS=1
+SHARDS=1
+cluster_init "$@"
+need_plain_build
+echo "max-memory = 1G" >"$DIR/conf"
+NODE_FLAGS=(--config "$DIR/conf")
+cluster_start
+every_put_is_ok "at first"
+
+# All together are more than the heap grows by at a time: what fits there is not mapped in any case.
+bytes=1000000
+keys=128
+pages=$((bytes / $(getconf PAGESIZE)))
+
+faults() { awk '{ print $10 }' "/proc/${PIDS[n1]}/stat"; }
+put_all() { expect 0 ctl -t 60s bench --op get --clients 1 --fill --keys $keys --value-size $bytes --seconds 0; }
+
+# State and log grow at first, which takes new pages either way.
+count_faults() { # WHEN; leaves those of one put in FAULTS
+    local before
+    put_all
+    put_all
+    before=$(faults)
+    put_all
+    FAULTS=$((($(faults) - before) / keys))
+    say "$1 a put of $pages pages has $FAULTS page faults"
+}
+
+count_faults "with a limit of 1 GiB"
+((FAULTS > pages)) || fail "long pieces are not given back"
+
+echo "max-memory = 2G" >"$DIR/conf"
+node_signal HUP n1
+wait_until 10 "the new limit" grep -q event=reloaded "$DIR/n1.log"
+count_faults "with one of 2 GiB"
+((FAULTS < pages / 2)) || fail "their memory is not used again"
