@@ -47,8 +47,9 @@ static inline void mem_prefetch(const void *p, size_t len)
  * thread is started. */
 void mem_for_much_data(void);
 
-/* After that, a long piece that the heap has no room for is mapped by itself and given back when it is freed.
- * True: from now on the heap grows for it instead, and the next one causes no page faults. Not cheap. */
+/* Where does a piece of 128 KiB to 32 MiB go that the heap has no room for? False, as mem_for_much_data()
+ * leaves it: it is mapped by itself, and given back when it is freed. True: the heap grows for it, and keeps
+ * its pages for later ones. Takes the allocator's lock. */
 void mem_keep_long(bool keeps);
 
 /* An allocation has failed in this process, at any time. */

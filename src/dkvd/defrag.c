@@ -21,9 +21,9 @@
 #define DEFRAG_PART_US_MIN 200u
 #define DEFRAG_PART_US_MAX 10000u
 
-static void defrag_place_long(struct defrag *d, const struct router *r)
+static void defrag_place_long(struct defrag *d, uint64_t resident, uint64_t limit)
 {
-    bool is_ample = router_memory(r) + DEFRAG_AMPLE_BYTES < router_memory_limit(r);
+    bool is_ample = resident > 0 && resident + DEFRAG_AMPLE_BYTES < limit;
     if (is_ample != d->is_ample) {
         d->is_ample = is_ample;
         mem_keep_long(is_ample);
@@ -35,6 +35,7 @@ static void defrag_look(struct defrag *d, const struct router *r, uint64_t now_m
     const struct node *n = router_node(r);
     uint64_t resident = router_resident(r);
     uint64_t limit = router_memory_limit(r);
+    defrag_place_long(d, resident, limit);
     if (resident <= limit) {
         return;
     }
@@ -102,7 +103,6 @@ bool defrag_turn(struct defrag *d, const struct router *r, uint64_t now_ms)
 {
     if (now_ms - d->looked_ms >= DEFRAG_LOOK_MS) {
         d->looked_ms = now_ms;
-        defrag_place_long(d, r);
         defrag_look(d, r, now_ms);
     }
     return d->pace != DEFRAG_IDLE && defrag_part(d, r, now_ms);

@@ -11,11 +11,12 @@
  * way a node that has nothing else to do sweeps with a whole processor.
  *
  * Long values and buffers leave holes, too, unless each is mapped by itself; but that costs a page fault for
- * every 4 KiB of every copy. So the heap grows for them as long as a GiB is free under the limit.
+ * every 4 KiB of every copy. So the heap grows for them while the process is a GiB below the limit.
  *
  * What can go wrong: buffers and views make a process grow, too, and no sweep helps; as each needs a new
  * peak, few are in vain. Views keep what is moved; when those of one state keep as much as a sweep is worth,
- * it waits for their end. Without /proc there are no sweeps. Figures: doc/notes/store.md. */
+ * it waits for their end. Without /proc there are no sweeps, and long pieces are mapped.
+ * Figures: doc/notes/store.md; doc/notes/tuning.md, "Long values". */
 #ifndef DKV_DKVD_DEFRAG_H
 #define DKV_DKVD_DEFRAG_H
 

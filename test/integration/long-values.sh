@@ -8,7 +8,7 @@ REPLICAS=1
 SHARDS=1
 cluster_init "$@"
 need_plain_build
-echo "max-memory = 1G" >"$DIR/conf"
+echo "max-memory = 2G" >"$DIR/conf"
 NODE_FLAGS=(--config "$DIR/conf")
 cluster_start
 every_put_is_ok "at first"
@@ -22,21 +22,22 @@ faults() { awk '{ print $10 }' "/proc/${PIDS[n1]}/stat"; }
 put_all() { expect 0 ctl -t 60s bench --op get --clients 1 --fill --keys $keys --value-size $bytes --seconds 0; }
 
 # State and log grow at first, which takes new pages either way.
-count_faults() { # WHEN; leaves those of one put in FAULTS
+count_faults() { # LIMIT; leaves those of one put in FAULTS
     local before
+    echo "max-memory = $1" >"$DIR/conf"
+    node_signal HUP n1
+    wait_until 10 "the new limit" grep -q "event=reloaded.*=$1" "$DIR/n1.log"
     put_all
     put_all
     before=$(faults)
     put_all
     FAULTS=$((($(faults) - before) / keys))
-    say "$1 a put of $pages pages has $FAULTS page faults"
+    say "with a limit of $1 a put of $pages pages has $FAULTS page faults"
 }
 
-count_faults "with a limit of 1 GiB"
-((FAULTS > pages)) || fail "long pieces are not given back"
-
-echo "max-memory = 2G" >"$DIR/conf"
-node_signal HUP n1
-wait_until 10 "the new limit" grep -q event=reloaded "$DIR/n1.log"
-count_faults "with one of 2 GiB"
-((FAULTS < pages / 2)) || fail "their memory is not used again"
+(($(faults) > 0)) || { say "NOT SHOWN: this kernel counts no page faults" && exit 77; }
+count_faults 1G
+mapped=$FAULTS
+((mapped > pages / 8)) || fail "long pieces are not given back" # one fault may bring several pages
+count_faults 2G
+((FAULTS < mapped / 4)) || fail "their memory is not used again"

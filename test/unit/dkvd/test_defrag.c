@@ -134,12 +134,15 @@ END_TEST
 /* What that does is shown by test/integration/long-values.sh. */
 START_TEST(the_heap_grows_for_long_pieces_only_while_a_gib_is_free)
 {
-    router_set_limits(world->hosts[1].router, &(struct router_limits){.memory = 1024 * MIB + VALUES * MIB});
-    ck_assert_int_eq(sweep_at(0), DEFRAG_IDLE);
-    ck_assert(defrag.is_ample);
-    put_values();
-    ck_assert_int_eq(sweep_at(0), DEFRAG_IDLE);
-    ck_assert(!defrag.is_ample);
+    static const struct {
+        uint64_t resident;
+        bool is_ample;
+    } looks[] = {{0, false}, {LIMIT - 1, true}, {LIMIT, false}, {MIB, true}, {0, false}};
+    router_set_limits(world->hosts[1].router, &(struct router_limits){.memory = LIMIT + 1024 * MIB});
+    for (size_t i = 0; i < sizeof looks / sizeof looks[0]; i++) {
+        ck_assert_int_eq(sweep_at(looks[i].resident), DEFRAG_IDLE);
+        ck_assert(defrag.is_ample == looks[i].is_ample);
+    }
 }
 END_TEST
 
