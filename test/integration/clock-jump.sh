@@ -13,15 +13,9 @@ key=${KEY_OF[1]}
 leader=$(leader_of "$key")
 wait_until 20 "times to live" quiet ctl -t 1s put "$key" long --ttl 1h
 
-reloads() { times_logged "$leader" reloaded; }
-has_reloaded() { (($(reloads) > $1)); }
-
 # The leader says what time it thinks it is.
 logged_date() {
-    local before
-    before=$(reloads)
-    node_signal HUP "$leader"
-    wait_until 10 "a line in the log of $leader" has_reloaded "$before"
+    node_reload "$leader" event=reloaded
     sed -n '/event=reloaded/s/T.*//p' "$DIR/$leader.log" | tail -n 1
 }
 

@@ -80,7 +80,6 @@ settings 'max-value = 64K' 'max-key = 10' 'log-level = info'
 DKVD_MAX_VALU=1M node_start n1 --config "$conf"
 cluster_wait_ready
 cluster_find_keys
-log=$DIR/n1.log
 expect_logged n1 'DKVD_MAX_VALU: unknown variable; did you mean DKVD_MAX_VALUE?'
 bytes() { head -c "$1" /dev/zero | tr '\0' v; }
 put_bytes() { ctl put "$1" - < <(bytes "$2"); } # KEY N
@@ -90,17 +89,9 @@ expect 8 put_bytes k 65537
 expect 8 ctl put elevenbytes v
 [[ $ERR == *'the key has 11 bytes: allowed are up to 10 (--max-key of node n1)'* ]] || fail "said: $ERR"
 
-reload() { # WORDS: SIGHUP, and wait until they are in the log once more
-    local before
-    before=$(grep -cF -- "$1" "$log" || true)
-    node_signal HUP n1
-    wait_until 10 "'$1' in the log" more_than "$before" "$1"
-}
-more_than() { (($(grep -cF -- "$2" "$log" || true) > $1)); }
-
 say "SIGHUP changes limits and log level, and says what needs a restart"
 settings 'max-value = 128K' 'max-memory = 1M' 'log-level = debug' 'vnodes = 7'
-reload 'event=reloaded max-memory=1M max-key=4K max-value=128K log-level=debug'
+node_reload n1 'event=reloaded max-memory=1M max-key=4K max-value=128K log-level=debug'
 expect_logged n1 'event=reload_ignored settings=vnodes reason="they change with a restart only"'
 expect_out OK put_bytes k 131072
 expect_out OK ctl put elevenbytes v
@@ -114,30 +105,30 @@ expect 8 fill
 expect 0 ctl get k
 expect 0 ctl delete k
 settings 'max-memory = 100M' 'max-conns = 50'
-reload 'event=reloaded max-conns=50 max-memory=100M max-value=1M log-level=info'
+node_reload n1 'event=reloaded max-conns=50 max-memory=100M max-value=1M log-level=info'
 expect_out OK put_bytes m 100000
 
 say "a bad file changes nothing, and the node goes on"
 settings 'max-memory = 1M' 'max-value = 1KiB'
-reload "event=reload_failed reason=\"$conf:2: max-value: \\\"1KiB\\\" is not a size"
+node_reload n1 "event=reload_failed reason=\"$conf:2: max-value: \\\"1KiB\\\" is not a size"
 settings 'max-conns = 1000000'
 hard=$(awk '/Max open files/ { print $5 }' "/proc/${PIDS[n1]}/limits")
 if [[ $hard != unlimited && $hard -lt 1000072 ]]; then
-    reload 'event=config_refused reason="max-conns: 1000000: the limit of open files'
+    node_reload n1 'event=config_refused reason="max-conns: 1000000: the limit of open files'
 fi
 rm "$conf"
-reload "event=reload_failed reason=\"$conf: cannot be read: No such file or directory\""
+node_reload n1 "event=reload_failed reason=\"$conf: cannot be read: No such file or directory\""
 expect_out OK put_bytes m 100000
 settings 'max-memory = 100M' 'max-conns = 50'
-reload 'event=reloaded note="nothing has changed"'
+node_reload n1 'event=reloaded note="nothing has changed"'
 
 settings 'max-memory = 1000000G' 'max-conns = 50'
-reload 'event=memory_exceeds max_memory=1073741824000000 '
+node_reload n1 'event=memory_exceeds max_memory=1073741824000000 '
 
 say "a limit that leaves too little of the machine's memory is taken, with a warning"
 most=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) * 81 / 100))
 settings "max-memory = ${most}K" 'max-conns = 50'
-reload "event=memory_exceeds max_memory=$((most * 1024)) default="
+node_reload n1 "event=memory_exceeds max_memory=$((most * 1024)) default="
 
 say "one connection over --max-conns is closed at once, the others go on"
 descriptors=()
@@ -163,7 +154,7 @@ expect 3 timeout 20 "$BIN/dkvd" --name n1 --data-dir "$DIR/n1" --client "$(clien
 
 say "a start on a public address is warned of, each time"
 for _ in 1 2; do
-    : >"$log"
+    : >"$DIR/n1.log"
     node_start n1 --insecure --client "0.0.0.0:$(client_port n1)"
     expect_logged n1 'event=insecure reason="whoever reaches these ports can read and write all data"'
     expect_logged n1 "event=advertise reason=\"clients are told 0.0.0.0:$(client_port n1),"

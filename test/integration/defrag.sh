@@ -39,8 +39,7 @@ say "with a limit of $limit_mib MiB the node took $peak_mib"
 
 say "the long values go, under a limit that the process is surely over"
 echo "max-memory = 256M" >"$DIR/conf"
-node_signal HUP n1
-wait_until 10 "the new limit" grep -q event=reloaded "$DIR/n1.log"
+node_reload n1 'event=reloaded max-memory=256M'
 sweeps=$(times_logged n1 defrag_done)
 for_each_key 'if (i % 22 == 0) print "DEL l" i'
 wait_until 60 "a sweep after the deletes" has_swept "$sweeps"

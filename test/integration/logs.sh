@@ -36,16 +36,9 @@ all_json() {
 }
 all_json || fail "that is no such object"
 
-reload() { # WORDS: SIGHUP, and wait until they are in the log once more
-    local before
-    before=$(grep -cF -- "$1" "$log" || true)
-    node_signal HUP n1
-    wait_until 10 "'$1' in the log" eval "((\$(grep -cF -- '$1' '$log') > $before))"
-}
-
 say "SIGHUP: from now on text, no line for each request, but one for each that takes over a millisecond"
 settings 'slow-op = 1ms'
-reload 'event=reloaded log-format=text log-requests=false slow-op=1ms'
+node_reload n1 'event=reloaded log-format=text log-requests=false slow-op=1ms'
 lines=$(wc -l <"$log")
 large() { head -c 1000000 /dev/zero | tr '\0' v; }
 put_large() { ctl put "$nasty" - < <(large) >/dev/null; }
@@ -60,15 +53,15 @@ tail -n "+$((lines + 1))" "$log" | grep -F event=slow_request | head -1 |
 
 say "no value is in it, and a refused file changes nothing"
 settings 'log-format = xml'
-reload 'event=reload_failed reason="'
+node_reload n1 'event=reload_failed reason="'
 ! grep -qF secret-value "$log" || fail "there is a value in the log"
 settings 'log-format = json' 'slow-op = 0s'
-reload '"event":"reloaded","log-format":"json","slow-op":0'
+node_reload n1 '"event":"reloaded","log-format":"json","slow-op":0'
 
 say "the disk with the log stands still: the node does not, and the lines come later"
 if command -v strace >/dev/null; then
     settings 'log-requests = true'
-    reload 'event=reloaded log-format=text log-requests=true'
+    node_reload n1 'event=reloaded log-format=text log-requests=true'
     disk_inject n1 write delay_enter=600s "$log"
     expect_out OK ctl put first written
     expect_out OK ctl put second written

@@ -25,8 +25,7 @@ put_all() { expect 0 ctl -t 60s bench --op get --clients 1 --fill --keys $keys -
 count_faults() { # LIMIT; leaves those of one put in FAULTS
     local before
     echo "max-memory = $1" >"$DIR/conf"
-    node_signal HUP n1
-    wait_until 10 "the new limit" grep -q "event=reloaded.*=$1" "$DIR/n1.log"
+    node_reload n1 "event=reloaded max-memory=$1"
     put_all
     put_all
     before=$(faults)

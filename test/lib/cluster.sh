@@ -441,7 +441,16 @@ expect_logged() { # NAME TEXT
     wait_until 10 "the log of $1 to say $2" grep -qsF -- "$2" "$DIR/$1.log"
 }
 
-logged_since() { grep -qE -- "$3" <(tail -n "+$(($2 + 1))" "$DIR/$1.log"); } # NAME LINES PATTERN: behind so many lines
+logged_since() { # NAME LINES PATTERN [-F]: behind so many lines; with -F the pattern is plain text
+    grep -q "${4:--E}" -- "$3" <(tail -n "+$(($2 + 1))" "$DIR/$1.log")
+}
+
+node_reload() { # NAME TEXT: SIGHUP, and wait until a new line of the log says so
+    local lines
+    lines=$(wc -l <"$DIR/$1.log")
+    node_signal HUP "$1"
+    wait_until 10 "the log of $1 to say $2" logged_since "$1" "$lines" "$2" -F
+}
 
 times_logged() { grep -c "event=$2" "$DIR/$1.log" || (($? == 1)); } # NAME EVENT; 0 is an answer, no log is none
 
