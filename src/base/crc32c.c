@@ -23,25 +23,64 @@ uint32_t crc32c_portable(uint32_t crc, struct slice s)
 
 #ifdef __x86_64__
 
-__attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, struct slice s)
+#include <nmmintrin.h>
+#include <wmmintrin.h>
+
+#define CRC32C_X86 __attribute__((target("sse4.2,pclmul")))
+
+#define CRC32C_LANE_BYTES ((size_t)256)
+#define CRC32C_LANE_POWER 0xB9E02B86u /* x^(8 * CRC32C_LANE_BYTES - 33) modulo the polynomial, reflected */
+
+CRC32C_X86 static inline uint64_t crc32c_word(uint64_t crc, const uint8_t *at)
+{
+    uint64_t word;
+    memcpy(&word, at, sizeof word);
+    return _mm_crc32_u64(crc, word);
+}
+
+/* What a lane of zeroes would make of crc. The product and its reduction bring the missing x^33. */
+CRC32C_X86 static inline uint64_t crc32c_skip_lane(uint64_t crc)
+{
+    __m128i power = _mm_cvtsi64_si128(CRC32C_LANE_POWER);
+    __m128i product = _mm_clmulepi64_si128(_mm_cvtsi64_si128((int64_t)crc), power, 0);
+    return _mm_crc32_u64(0, (uint64_t)_mm_cvtsi128_si64(product));
+}
+
+/* The instruction takes three cycles, but one can begin in each: so three lanes are summed side by side, and
+ * then joined (Gopal et al. 2011, "Fast CRC Computation for iSCSI Polynomial Using CRC32 Instruction"). */
+CRC32C_X86 static inline uint64_t crc32c_three_lanes(uint64_t first, const uint8_t *at)
+{
+    uint64_t second = 0;
+    uint64_t third = 0;
+    for (size_t i = 0; i < CRC32C_LANE_BYTES; i += sizeof(uint64_t)) {
+        first = crc32c_word(first, at + i);
+        second = crc32c_word(second, at + i + CRC32C_LANE_BYTES);
+        third = crc32c_word(third, at + i + 2 * CRC32C_LANE_BYTES);
+    }
+    return crc32c_skip_lane(crc32c_skip_lane(first) ^ second) ^ third;
+}
+
+CRC32C_X86 static uint32_t crc32c_x86(uint32_t crc, struct slice s)
 {
     uint64_t wide = (uint32_t)~crc;
     size_t i = 0;
+    bool can_join = __builtin_cpu_supports("pclmul"); /* virtual machines of level x86-64-v2 cannot */
+    for (; can_join && s.len - i >= 3 * CRC32C_LANE_BYTES; i += 3 * CRC32C_LANE_BYTES) {
+        wide = crc32c_three_lanes(wide, s.data + i);
+    }
     for (; s.len - i >= sizeof(uint64_t); i += sizeof(uint64_t)) {
-        uint64_t word;
-        memcpy(&word, s.data + i, sizeof word);
-        wide = __builtin_ia32_crc32di(wide, word);
+        wide = crc32c_word(wide, s.data + i);
     }
     uint32_t narrow = (uint32_t)wide;
     for (; i < s.len; i++) {
-        narrow = __builtin_ia32_crc32qi(narrow, s.data[i]);
+        narrow = _mm_crc32_u8(narrow, s.data[i]);
     }
     return ~narrow;
 }
 
 uint32_t crc32c_more(uint32_t crc, struct slice s)
 {
-    return __builtin_cpu_supports("sse4.2") ? crc32c_sse42(crc, s) : crc32c_portable(crc, s);
+    return __builtin_cpu_supports("sse4.2") ? crc32c_x86(crc, s) : crc32c_portable(crc, s);
 }
 
 #elif defined __AARCH64EL__

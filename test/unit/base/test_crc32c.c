@@ -57,14 +57,15 @@ END_TEST
 START_TEST(the_instruction_and_the_table_agree_at_every_length_and_alignment)
 {
     struct rng rng = {.state = 2};
-    uint8_t bytes[80];
+    uint8_t bytes[2400]; /* three times what is summed side by side, and some */
     for (size_t i = 0; i < sizeof bytes; i++) {
         bytes[i] = (uint8_t)rng_next(&rng);
     }
     for (size_t from = 0; from < 9; from++) {
         for (size_t len = 0; from + len <= sizeof bytes; len++) {
             struct slice s = slice_of(bytes + from, len);
-            ck_assert_uint_eq(crc32c(s), crc32c_portable(0, s));
+            uint32_t before = (uint32_t)rng_next(&rng);
+            ck_assert_uint_eq(crc32c_more(before, s), crc32c_portable(before, s));
         }
     }
 }
