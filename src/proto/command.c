@@ -189,6 +189,12 @@ void command_encode(const struct command *c, struct buf *out)
     }
 }
 
+/* No number or length is longer in the log than in the struct. */
+size_t command_bytes_max(const struct command *c)
+{
+    return sizeof *c + c->key.len + c->value.len + c->fence.len + c->token.len;
+}
+
 /* ---- reading ------------------------------------------------------------------------------------------ */
 
 static void command_decode_id(struct reader *r, struct write_id *id)

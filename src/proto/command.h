@@ -63,6 +63,9 @@ uint8_t command_version_of(const struct command *c);
 /* As PROTOCOL.md draws it; c is sound. */
 void command_encode(const struct command *c, struct buf *out);
 
+/* command_encode() writes no more bytes than this; cheap, and less than 200 too high. */
+size_t command_bytes_max(const struct command *c);
+
 /* Slices point into in. DKV_UNSUPPORTED: newer version, operation or flag. DKV_MALFORMED. */
 dkv_err command_decode(struct slice in, struct command *out) MUST_CHECK;
 

@@ -341,6 +341,12 @@ void group_durable(struct group *g, uint64_t now_ms, uint64_t batch)
     }
 }
 
+bool group_has_room(const struct group *g, size_t n, size_t bytes)
+{
+    return g->log.last - g->commit + n <= GROUP_INFLIGHT_ENTRIES &&
+           g->tail_bytes + bytes <= GROUP_INFLIGHT_BYTES;
+}
+
 dkv_err group_propose(struct group *g, uint64_t now_ms, const struct slice *commands, size_t n,
                       uint64_t *first)
 {
@@ -354,8 +360,7 @@ dkv_err group_propose(struct group *g, uint64_t now_ms, const struct slice *comm
     for (size_t i = 0; i < n; i++) {
         bytes += commands[i].len;
     }
-    if (g->log.last - g->commit + n > GROUP_INFLIGHT_ENTRIES ||
-        g->tail_bytes + bytes > GROUP_INFLIGHT_BYTES) {
+    if (!group_has_room(g, n, bytes)) {
         return DKV_LIMIT;
     }
     *first = g->log.last + 1;

@@ -158,6 +158,9 @@ void group_leader_died(struct group *g, uint64_t now_ms, uint64_t leader);
 /* All journal batches up to this one are durable. */
 void group_durable(struct group *g, uint64_t now_ms, uint64_t batch);
 
+/* May n more commands, of so many bytes together, be in flight? */
+bool group_has_room(const struct group *g, size_t n, size_t bytes);
+
 /* Append commands to the log as leader; *first gets the index of the first. Data is copied.
  * DKV_NOT_LEADER: not the leader, or handing over. DKV_LIMIT: too much is in flight. Either way nothing
  * happened. */

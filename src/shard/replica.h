@@ -63,7 +63,7 @@ struct replica_write {
     struct command command; /* in: what its slices point to is kept alive until cb; log time and version are
                                the replica's to set */
     uint64_t queue_deadline_ms; /* in: to be proposed by */
-    uint64_t deadline_ms;       /* in: to be answered by */
+    uint64_t deadline_ms;       /* in: to be answered by; neither may change until cb */
     bool finds_values; /* in: its answer may be long. If it is in the log and not applied at its deadline, no
                           more is proposed until it is: nobody else counts it any longer */
     replica_write_cb cb;        /* in */
@@ -184,7 +184,7 @@ void replica_turn(struct replica *r, uint64_t now_ms, bool is_sparing);
 /* Bytes of commands that it leads and has not committed. */
 uint64_t replica_inflight(const struct replica *r);
 
-/* Answer what is past its deadline. Linear in what waits. */
+/* Answer what is past its deadline. Linear in the reads that wait, and in the writes if one may be late. */
 void replica_sweep(struct replica *r, uint64_t now_ms);
 bool replica_is_waiting(const struct replica *r); /* anything waits: sweep now and then */
 bool replica_is_at_rest(const struct replica *r); /* nothing waits, and all is durable */

@@ -69,6 +69,7 @@ struct replica {
     uint64_t expire_not_before;  /* the next one */
     struct link late;            /* writes that are answered "too late" when it is applied */
     uint64_t overdue;            /* index of this term's last write that finds values and was given up */
+    uint64_t earliest_ms;        /* no write in queue or proposed has an earlier deadline */
     struct buf scratch;          /* encoded commands of one proposal */
 
     struct image *installing; /* during replica_install(): what to take over */

@@ -4,6 +4,7 @@
  * Log time goes on with the leader's monotonic clock from where it stood when its leadership became ready. No
  * wall clock has a part in it, and the clocks of two nodes are never compared; time without a leader does not
  * count. */
+#include "base/deadline.h"
 #include "base/limits.h"
 #include "shard/replica_internal.h"
 #include "topo/map.h"
@@ -91,6 +92,20 @@ static struct replica_write *replica_find_copy(const struct replica *r, const st
     return NULL;
 }
 
+/* When it is given up, unless it is proposed or answered before. Being proposed makes that no earlier. */
+static uint64_t replica_write_deadline(const struct replica_write *op)
+{
+    return op->index == 0 ? deadline_earlier(op->queue_deadline_ms, op->deadline_ms) : op->deadline_ms;
+}
+
+/* A new write takes its place in front of that link, in the queue or among the proposed. */
+static void replica_enlist(struct replica *r, struct link *place, struct replica_write *op)
+{
+    r->earliest_ms = deadline_earlier(r->earliest_ms, replica_write_deadline(op));
+    list_push(place, &op->link);
+    replica_stir(r);
+}
+
 void replica_write(struct replica *r, struct replica_write *op)
 {
     struct replica_write *first = replica_find_copy(r, &op->command);
@@ -100,8 +115,7 @@ void replica_write(struct replica *r, struct replica_write *op)
         op->index = first->index;
         op->term = first->term;
     }
-    list_push(op->has_joined ? first->link.next : &r->queue, &op->link);
-    replica_stir(r);
+    replica_enlist(r, op->has_joined ? first->link.next : &r->queue, op);
 }
 
 void replica_set_level(struct replica *r, uint32_t level)
@@ -234,8 +248,7 @@ static void replica_expire(struct replica *r, uint64_t now_ms)
     };
     r->expiry = EXPIRY_PROPOSED;
     r->expire_not_before = now_ms + replica_expiry_interval(r);
-    list_push(r->queue.next, &r->expire.link); /* first: behind a flood of writes its turn might never come */
-    replica_stir(r);
+    replica_enlist(r, r->queue.next, &r->expire); /* first: behind a flood its turn might never come */
 }
 
 /* Writes may bring keys faster than one entry a round trip takes them, and leases wait in the same line.
@@ -263,28 +276,8 @@ static void replica_expire_backlog(struct replica *r, uint64_t now_ms)
 
 /* ---- proposals ----------------------------------------------------------------------------------------- */
 
-/* Take those out of the next proposal that may not be in it: the first PROPOSE_MAX of what stays are judged.
- */
-static void replica_sift(struct replica *r, uint64_t log_time, struct link *refused)
-{
-    struct link *next;
-    size_t stay = 0;
-    for (struct link *item = r->queue.next; item != &r->queue && stay < PROPOSE_MAX; item = next) {
-        next = item->next;
-        struct replica_write *op = CONTAINER(item, struct replica_write, link);
-        struct command c = replica_command(r, op, log_time);
-        op->result.err = replica_judge(&c);
-        if (op->result.err == DKV_OK) {
-            stay++;
-        } else {
-            list_remove(item);
-            list_push(refused, item);
-        }
-    }
-}
-
-/* Answer what was sifted out. A write that is too late is answered with the log time; in a shard that was
- * idle for long it has to be in the log first. */
+/* A write that is too late is answered with the log time; in a shard that was idle for long it has to be in
+ * the log first. */
 static void replica_answer_refused(struct replica *r, uint64_t now_ms, struct link *refused)
 {
     struct link *item;
@@ -303,19 +296,27 @@ static void replica_answer_refused(struct replica *r, uint64_t now_ms, struct li
     }
 }
 
-/* Encode the first writes of the queue; slices get their commands. Returns how many. */
-static size_t replica_gather(struct replica *r, uint64_t log_time, struct slice *slices,
-                             struct replica_write **ops)
+/* Encode the first writes of the queue, as far as the group has room; slices get their commands. Returns how
+ * many. Those on the way that may not be proposed move to refused. A full group comes here in every turn of
+ * the loop, so nothing is copied before it is known to fit. */
+static size_t replica_gather(struct replica *r, uint64_t log_time, struct slice *slices, struct link *refused)
 {
     size_t ends[PROPOSE_MAX];
     size_t n = 0;
     buf_reset(&r->scratch);
-    for (struct link *item = r->queue.next; item != &r->queue && n < PROPOSE_MAX; item = item->next) {
-        ops[n] = CONTAINER(item, struct replica_write, link);
-        struct command c = replica_command(r, ops[n], log_time);
-        command_encode(&c, &r->scratch);
-        ends[n++] = r->scratch.len;
-        if (r->scratch.len > APPEND_BYTES_MAX) {
+    struct link *item = r->queue.next;
+    while (item != &r->queue && n < PROPOSE_MAX && r->scratch.len <= APPEND_BYTES_MAX) {
+        struct replica_write *op = CONTAINER(item, struct replica_write, link);
+        struct command c = replica_command(r, op, log_time);
+        item = item->next;
+        op->result.err = replica_judge(&c);
+        if (op->result.err != DKV_OK) {
+            list_remove(&op->link);
+            list_push(refused, &op->link);
+        } else if (group_has_room(r->group, n + 1, r->scratch.len + command_bytes_max(&c))) {
+            command_encode(&c, &r->scratch);
+            ends[n++] = r->scratch.len;
+        } else {
             break;
         }
     }
@@ -337,40 +338,31 @@ static void replica_await(struct replica *r, struct replica_write *op)
     list_push(before->next, &op->link);
 }
 
-/* Propose the first n of ops; how many could be. */
-static size_t replica_propose_some(struct replica *r, uint64_t now_ms, struct replica_write **ops,
-                                   const struct slice *slices, size_t n)
+/* slices: the commands of the first n in the queue. False: they are still there. */
+static bool replica_propose_first(struct replica *r, uint64_t now_ms, const struct slice *slices, size_t n)
 {
     uint64_t first = 0;
-    dkv_err err = n == 0 ? DKV_LIMIT : group_propose(r->group, now_ms, slices, n, &first);
-    if (err == DKV_LIMIT && n > 1) {
-        n = 1; /* what does not fit together may fit alone */
-        err = group_propose(r->group, now_ms, slices, n, &first);
-    }
-    if (err != DKV_OK) {
-        return 0; /* the queue waits for room, or for a change of leadership */
+    if (n == 0 || group_propose(r->group, now_ms, slices, n, &first) != DKV_OK) {
+        return false;
     }
     for (size_t i = 0; i < n; i++) {
-        list_remove(&ops[i]->link);
-        ops[i]->index = first + i;
-        ops[i]->term = r->status.term;
-        ops[i]->proposed_ms = now_ms;
-        replica_await(r, ops[i]);
+        struct replica_write *op = CONTAINER(list_pop(&r->queue), struct replica_write, link);
+        op->index = first + i;
+        op->term = r->status.term;
+        op->proposed_ms = now_ms;
+        replica_await(r, op);
     }
-    return n;
+    return true;
 }
 
 /* Propose one handful; false: no more can be done now. */
 static bool replica_propose(struct replica *r, uint64_t now_ms)
 {
     struct slice slices[PROPOSE_MAX];
-    struct replica_write *ops[PROPOSE_MAX];
-    uint64_t log_time = replica_stamp(r, now_ms);
     struct link refused;
     list_init(&refused);
-    replica_sift(r, log_time, &refused);
-    size_t n = replica_gather(r, log_time, slices, ops);
-    bool any = replica_propose_some(r, now_ms, ops, slices, n) > 0 || !list_empty(&refused);
+    size_t n = replica_gather(r, replica_stamp(r, now_ms), slices, &refused);
+    bool any = replica_propose_first(r, now_ms, slices, n) || !list_empty(&refused);
     buf_reset_within(&r->scratch, GROUP_SCRATCH_BYTES);
     replica_answer_refused(r, now_ms, &refused); /* a caller that tries again joins the queue */
     return any;
@@ -429,27 +421,32 @@ static void replica_note_overdue(struct replica *r, const struct replica_write *
     }
 }
 
-static void sweep_writes(struct replica *r, uint64_t now_ms, bool queued)
+static void sweep_writes(struct replica *r, uint64_t now_ms, struct link *list, dkv_err err)
 {
-    struct link *list = queued ? &r->queue : &r->proposed;
     struct link late;
     struct link *next;
     list_init(&late);
     for (struct link *item = list->next; item != list; item = next) {
         next = item->next;
         struct replica_write *op = CONTAINER(item, struct replica_write, link);
-        uint64_t deadline = queued ? op->queue_deadline_ms : op->deadline_ms;
+        uint64_t deadline = replica_write_deadline(op);
         if (now_ms >= deadline) {
             list_remove(item);
             list_push(&late, item);
             replica_note_overdue(r, op);
+        } else {
+            r->earliest_ms = deadline_earlier(r->earliest_ms, deadline);
         }
     }
-    replica_fail_writes(&late, queued ? DKV_UNAVAILABLE : DKV_UNKNOWN);
+    replica_fail_writes(&late, err);
 }
 
 void replica_sweep_writes(struct replica *r, uint64_t now_ms)
 {
-    sweep_writes(r, now_ms, true);
-    sweep_writes(r, now_ms, false);
+    if (now_ms < r->earliest_ms) {
+        return; /* thousands may wait, and each is a cache miss */
+    }
+    r->earliest_ms = UINT64_MAX;
+    sweep_writes(r, now_ms, &r->queue, DKV_UNAVAILABLE);
+    sweep_writes(r, now_ms, &r->proposed, DKV_UNKNOWN);
 }

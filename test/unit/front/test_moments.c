@@ -2,6 +2,7 @@
  * at a replica that must not, or cannot, see them through. */
 #include "front/router_internal.h"
 #include "proto/shard_view.h"
+#include "shard/node_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/say.h"
 #include "unit/front/suites.h"
@@ -350,16 +351,21 @@ static void on_written(struct replica_write *op, dkv_err err)
     CONTAINER(op, struct writing, write)->err = err;
 }
 
-static void write_at(struct replica *r, struct writing *out)
+static void write_by(struct replica *r, uint64_t queue_deadline_ms, uint64_t deadline_ms, struct writing *out)
 {
     struct replica_write write = {
         .command = {.op = COMMAND_PUT, .key = slice_str("k"), .value = slice_str("v")},
-        .queue_deadline_ms = UINT64_MAX,
-        .deadline_ms = UINT64_MAX,
+        .queue_deadline_ms = queue_deadline_ms,
+        .deadline_ms = deadline_ms,
         .cb = on_written,
     };
     *out = (struct writing){.write = write, .err = DKV_MORE};
     replica_write(r, &out->write);
+}
+
+static void write_at(struct replica *r, struct writing *out)
+{
+    write_by(r, UINT64_MAX, UINT64_MAX, out);
 }
 
 /* n1 leads, is cut off, and proposes these in vain; then another leads. */
@@ -414,6 +420,63 @@ START_TEST(a_write_whose_index_comes_in_a_snapshot_has_an_unknown_outcome)
     pass_ms(w, 500);
     reconnect(w);
     ck_assert_int_eq(former.err, DKV_UNKNOWN);
+    world_free(w);
+}
+END_TEST
+
+/* It waits until then, and for one look at most beyond. */
+static void expect_given_up(struct world *w, const struct writing *write, uint64_t at_ms, dkv_err err)
+{
+    pass_ms(w, at_ms - 1 - w->now_ms);
+    ck_assert_int_eq(write->err, DKV_MORE);
+    pass_ms(w, 1 + WAITING_LOOK_MS);
+    ck_assert_int_eq(write->err, err);
+}
+
+START_TEST(writes_are_given_up_by_their_deadlines_in_whichever_order_they_came)
+{
+    struct writing last;
+    struct writing second;
+    struct writing first;
+    struct world *w = running(3, 1);
+    struct replica *r = world_replica(w, 1, SHARD);
+    uint64_t began_ms = w->now_ms;
+    cut_off(w, 1, true);
+    write_by(r, began_ms + 10, began_ms + 600, &second);
+    pass_ms(w, 50);
+    write_by(r, began_ms + 300, began_ms + 300, &first);
+    write_by(r, began_ms + 900, began_ms + 900, &last);
+    expect_given_up(w, &first, began_ms + 300, DKV_UNKNOWN);
+    expect_given_up(w, &second, began_ms + 600, DKV_UNKNOWN);
+    expect_given_up(w, &last, began_ms + 900, DKV_UNKNOWN);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_group_takes_writes_until_it_is_full_and_the_next_is_given_up_in_the_queue)
+{
+    static const uint8_t value[300000];
+    static struct writing writes[GROUP_INFLIGHT_ENTRIES + 1];
+    struct writing hasty; /* its answer is due before its proposal */
+    size_t bytes = _i == 0 ? 1 : sizeof value;
+    size_t room = _i == 0 ? GROUP_INFLIGHT_ENTRIES : GROUP_INFLIGHT_BYTES / sizeof value;
+    struct world *w = running_large(3, 1);
+    struct replica *r = world_replica(w, 1, SHARD);
+    uint64_t last = replica_status(r)->last;
+    uint64_t by_ms = w->now_ms + 100;
+    cut_off(w, 1, true);
+    write_at(r, &writes[0]); /* alone, so that the room ends amid a proposal */
+    writes[0].write.command.value = slice_of(value, bytes);
+    replica_turn(r, w->now_ms, false);
+    replica_sweep(r, w->now_ms);
+    for (size_t i = 1; i <= room; i++) {
+        write_by(r, by_ms, UINT64_MAX, &writes[i]);
+        writes[i].write.command.value = slice_of(value, bytes);
+    }
+    write_by(r, UINT64_MAX, by_ms - 50, &hasty);
+    expect_given_up(w, &hasty, by_ms - 50, DKV_UNAVAILABLE);
+    expect_given_up(w, &writes[room], by_ms, DKV_UNAVAILABLE);
+    ck_assert_uint_eq(replica_status(r)->last, last + room);
     world_free(w);
 }
 END_TEST
@@ -510,6 +573,8 @@ Suite *moments_suite(void)
     tcase_add_loop_test(t, what_a_frozen_leader_was_asked_is_asked_of_the_next, 0, OLD_LEADER);
     tcase_add_test(t, a_leader_that_is_back_answers_new_writes_below_those_of_its_former_term);
     tcase_add_test(t, a_write_whose_index_comes_in_a_snapshot_has_an_unknown_outcome);
+    tcase_add_test(t, writes_are_given_up_by_their_deadlines_in_whichever_order_they_came);
+    tcase_add_loop_test(t, a_group_takes_writes_until_it_is_full_and_the_next_is_given_up_in_the_queue, 0, 2);
     tcase_add_test(t, a_write_outside_its_time_gets_no_entry);
     tcase_add_test(t, a_command_that_is_not_sound_gets_no_entry);
     tcase_add_test(t, a_leader_in_doubt_proposes_no_write);

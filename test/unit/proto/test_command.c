@@ -189,6 +189,22 @@ START_TEST(the_bytes_never_change)
 }
 END_TEST
 
+START_TEST(the_length_is_known_beforehand_to_200_bytes)
+{
+    static const uint8_t text[1000];
+    struct command c = golden[_i].command;
+    struct slice *parts[] = {&c.key, &c.value, &c.fence, &c.token};
+    struct buf bytes = {0};
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        *parts[i] = slice_of(text, parts[i]->len == 0 ? 0 : sizeof text);
+    }
+    command_encode(&c, &bytes);
+    ck_assert_uint_ge(command_bytes_max(&c), bytes.len);
+    ck_assert_uint_lt(command_bytes_max(&c), bytes.len + 200);
+    buf_fini(&bytes);
+}
+END_TEST
+
 START_TEST(a_command_cut_or_continued_is_malformed)
 {
     struct buf bytes = {0};
@@ -514,6 +530,8 @@ Suite *command_suite(void)
     Suite *suite = suite_create("command");
     TCase *cases = tcase_create("command");
     tcase_add_loop_test(cases, the_bytes_never_change, 0, (int)(sizeof golden / sizeof golden[0]));
+    tcase_add_loop_test(cases, the_length_is_known_beforehand_to_200_bytes, 0,
+                        (int)(sizeof golden / sizeof golden[0]));
     tcase_add_loop_test(cases, a_command_cut_or_continued_is_malformed, 0,
                         (int)(sizeof golden / sizeof golden[0]));
     tcase_add_test(cases, what_this_version_does_not_know_is_told_apart_from_rubbish);
