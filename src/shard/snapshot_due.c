@@ -8,7 +8,7 @@
  *   journal      H and two segments: the one that is being written and the spare one
  *   snapshots    L at most, compressed, one file a group
  *   on their way F + 32 MiB, and L at most: new files whose predecessors are still there
- *   meanwhile    what is written while the groups that pin the oldest segment write theirs
+ *   meanwhile    what is written while the groups that pin the oldest segment write theirs; H / 2 may stay
  *
  * With the default, 64 MiB, and segments of 16 MiB: while H is that, this is 96 MiB + 2 L at most, beyond it
  * 64 MiB + 2 L + F / 2. So there is room for L + 32 MiB, or for L / 2 + 64 MiB, of writing meanwhile before
@@ -18,7 +18,8 @@
  * much as is written to the log anyway; twice as much where one group has all the data.
  *
  * All groups that write pin the oldest segment, so their snapshots come in a round that frees all of H at
- * once. The journal keeps those files for the next H bytes, unless room is short. */
+ * once. Unless room is short, the journal keeps those files for the next round, and of those written
+ * meanwhile as many as the room above has in either case. */
 #include "shard/snapshots_internal.h"
 
 #include "base/log.h"
@@ -77,9 +78,9 @@ static uint64_t snapshots_least_hold(const struct snapshots *s)
     return node_disk_health(s->node) == DISK_FULL ? s->hold_bytes / 4 : s->hold_bytes;
 }
 
-/* A state of few keys can have much else in it: without the files' bytes each would be written again for a
+/* H. A state of few keys can have much else in it: without the files' bytes each would be written again for a
  * little log, and a follower that fetches one would find the log behind it gone each time. */
-uint64_t snapshots_hold(const struct snapshots *s)
+static uint64_t snapshots_hold(const struct snapshots *s)
 {
     const struct node *n = s->node;
     uint64_t states = 0;
@@ -95,6 +96,11 @@ uint64_t snapshots_hold(const struct snapshots *s)
     uint64_t hold = states - largest / 2;
     uint64_t least = snapshots_least_hold(s);
     return least > hold ? least : hold;
+}
+
+uint64_t snapshots_reserve(const struct snapshots *s)
+{
+    return snapshots_hold(s) / 2 * 3;
 }
 
 /* What the journal holds back, but for the segment it is writing. */

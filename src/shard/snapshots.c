@@ -112,7 +112,7 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
     }
     *m = *file;
     bool reuses = s->reuses && node_disk_health(s->node) != DISK_FULL;
-    journal_set_reserve(s->node->journal, reuses ? snapshots_hold(s) : 0);
+    journal_set_reserve(s->node->journal, reuses ? snapshots_reserve(s) : 0);
     journal_release(s->node->journal, id->group, id->index);
     if (tap != NULL) {
         tap->snapshot(tap->ctx, id->group, replica_self(r), id->index);

@@ -43,8 +43,8 @@ struct suspicion {
 
 /* ---- whose turn (snapshot_due.c) ---------------------------------------------------------------------- */
 
-/* Bytes that the journal may hold back. */
-uint64_t snapshots_hold(const struct snapshots *s);
+/* Bytes of files that the journal keeps for reuse, if it has had so many. */
+uint64_t snapshots_reserve(const struct snapshots *s);
 
 /* The journal holds back so much that no snapshot may be written slowly. */
 bool snapshots_are_urgent(const struct snapshots *s);

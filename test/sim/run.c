@@ -30,7 +30,7 @@
 #define PIECE_BYTES (8u << 10)
 
 /* What a node's two directories may hold when nothing goes on: files of one group, and segments beyond those
- * that the journal may hold back. */
+ * that the journal may keep for reuse. */
 #define SNAPSHOTS_MAX 2u
 #define SEGMENTS_MORE 17u
 
@@ -216,7 +216,7 @@ static void run_check_disks(const struct sim *s)
         uint64_t hold = snapshots.bytes - snapshots.largest / 2;
         hold = hold > w->snapshot_bytes ? hold : w->snapshot_bytes;
         if (snapshots.files > SNAPSHOTS_MAX * w->map->shard_count + 1 ||
-            segments > hold / w->segment_bytes + SEGMENTS_MORE) {
+            segments > hold / 2 * 3 / w->segment_bytes + SEGMENTS_MORE) {
             sim_violation(s, "node %u holds on to %zu segments and %zu snapshot files of %llu bytes", i,
                           segments, snapshots.files, (unsigned long long)snapshots.bytes);
         }

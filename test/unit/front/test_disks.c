@@ -583,6 +583,7 @@ START_TEST(a_leader_whose_disk_is_behind_the_others_takes_snapshots)
 }
 END_TEST
 
+/* Also those written while a snapshot took its time, up to half as many again. */
 START_TEST(the_journal_keeps_its_files_for_reuse_until_the_disk_is_full)
 {
     world = world_new(11, 1, 1, 1);
@@ -591,11 +592,13 @@ START_TEST(the_journal_keeps_its_files_for_reuse_until_the_disk_is_full)
     world->snapshot_bytes = 8 << 20;
     world_start(world, 1);
     pass_ms(world, 5000);
-    while (status_at(1)->snapshot == 0) {
+    world->hosts[1].jobs_ms = world->now_ms + 60000;
+    while (world_disk_usage(world->hosts[1].disk).bytes < 20 << 20) {
         put_noise(world, 1, 1, 4096);
     }
-    pass_ms(world, 2000);
-    ck_assert_uint_gt(world_disk_usage(world->hosts[1].disk).bytes, 8 << 20);
+    pass_ms(world, 62000);
+    ck_assert_uint_gt(world_disk_usage(world->hosts[1].disk).bytes, 12 << 20);
+    ck_assert_uint_lt(world_disk_usage(world->hosts[1].disk).bytes, 15 << 20);
     leave_room(1, FLOOR - 1000);
     pass_ms(world, 3000);
     ck_assert_uint_le(world_disk_usage(world->hosts[1].disk).bytes, 3 << 20);
