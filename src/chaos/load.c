@@ -371,6 +371,7 @@ static struct client_config load_client_config(const struct load *l, enum trace_
                                    .endpoint_count = l->config.endpoint_count,
                                    .timeout_ms = LOAD_TIMEOUT_MS};
     if (load_stays(part)) {
+        ensure(l->config.endpoint_count > 0);
         config.endpoints += l->count % l->config.endpoint_count;
         config.endpoint_count = 1;
     } else {

@@ -36,7 +36,7 @@ struct load; /* opaque */
 struct load_config {
     void *loop;                      /* a uv_loop_t, borrowed */
     const struct address *endpoints; /* borrowed */
-    size_t endpoint_count;           /* NODES_MAX at most */
+    size_t endpoint_count;           /* 1 to NODES_MAX */
     uint64_t clients;                /* 1 to LOAD_CLIENTS_MAX; of eight each thing is done by one at least */
     uint64_t keys;                   /* from 1; that operations on single keys choose from */
     uint64_t value_bytes;            /* as in struct trace */
