@@ -108,8 +108,10 @@
 #define HANDSHAKE_MS          5000u
 #define LINK_RETRY_MS         100u
 #define LINK_STALL_MS         5000u /* a connection whose other end takes nothing is given up after */
-#define LINK_PROBE_S          2u /* of silence, as between nodes that share no shard; then the kernel asks */
-#define LINK_HURRY_MS         5u /* between the first dials after a link was lost */
+#define LINK_PROBE_S          2u    /* in which nothing was sent; then the kernel asks */
+#define LINK_ALIVE_MS         1000u /* a node shows every other one that it runs */
+#define LINK_ALIVE_MISSED_MAX 3u    /* one of which nothing comes for so many of them is silent */
+#define LINK_HURRY_MS         5u    /* between the first dials after a link was lost */
 
 /* one group */
 #define ELECTION_HEARTBEATS    3u    /* of any node, or one more (rest.h): every election timeout is longer */

@@ -71,7 +71,7 @@ static void health_refuse_node(struct health *h, struct slice name, const char *
     buf_fini(&reason);
 }
 
-/* Who is up by the links of the node asked goes to up, as blobs. */
+/* Who is up for the node asked goes to up, as blobs. */
 static void health_ask_members(struct ctl *ctl, struct health *h, struct pack_doc *doc, struct buf *up)
 {
     struct reply rep;
@@ -85,7 +85,7 @@ static void health_ask_members(struct ctl *ctl, struct health *h, struct pack_do
         if (m.up) {
             buf_put_blob(up, m.name);
         } else {
-            health_refuse_node(h, m.name, " is down");
+            health_refuse_node(h, m.name, m.silent ? " does not answer" : " is down");
         }
     }
 }

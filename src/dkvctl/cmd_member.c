@@ -23,7 +23,7 @@ static void member_print(const struct ctl *ctl, const struct member_list *list)
         table_put(&t, m.peer);
         table_put(&t, slice_or(m.client, "-"));
         table_put(&t, slice_or(m.http, "-"));
-        table_put(&t, slice_str(m.up ? "yes" : "no"));
+        table_put(&t, slice_str(m.silent ? "silent" : m.up ? "yes" : "no"));
     }
     table_print(ctl, &t);
     table_fini(&t);

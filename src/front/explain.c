@@ -104,7 +104,7 @@ void explain_missing(struct node *n, const struct map_shard *of, struct buf *out
     const char *before = " (missing: ";
     for (uint32_t id = 1; id <= map->node_count; id++) {
         bool counts = of == NULL || map_replica_on(of, id) != NULL;
-        if (counts && id != node_self(n) && !peers_up(node_peers(n), id)) {
+        if (counts && !node_is_reachable(n, id)) {
             buf_printf(out, "%s%s", before, map_node(map, id)->name);
             before = ", ";
         }

@@ -52,7 +52,7 @@ void info_hello(struct router_call *call, const char *version)
 
 static void info_member(struct buf *body, struct node *n, const struct map_node *node)
 {
-    pack_put_map(body, 7);
+    pack_put_map(body, 8);
     pack_put_str(body, "life");
     pack_put_u64(body, node->life);
     pack_put_str(body, "id");
@@ -66,7 +66,9 @@ static void info_member(struct buf *body, struct node *n, const struct map_node 
     pack_put_str(body, "http");
     pack_put_str(body, node_http(n, node->id));
     pack_put_str(body, "up");
-    pack_put_bool(body, node->id == node_self(n) || peers_up(node_peers(n), node->id));
+    pack_put_bool(body, node_is_reachable(n, node->id));
+    pack_put_str(body, "silent");
+    pack_put_bool(body, peers_is_silent(node_peers(n), node->id));
 }
 
 void info_members(struct router_call *call)
@@ -148,9 +150,9 @@ static void info_quorum(const struct router *r, struct buf *reason)
 {
     struct node *n = router_node(r);
     const struct map *map = node_map(n);
-    uint32_t up = 1;
+    uint32_t up = 0;
     for (uint32_t id = 1; id <= map->node_count; id++) {
-        up += id != node_self(n) && peers_up(node_peers(n), id);
+        up += node_is_reachable(n, id);
     }
     if (up <= map->node_count / 2) {
         buf_printf(reason, "only %u of %u nodes can be reached", up, map->node_count);

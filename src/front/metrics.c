@@ -259,12 +259,12 @@ static void metrics_links(struct page *p)
 {
     static const char name[] = "dkv_peer_up";
     const struct map *map = node_map(p->node);
-    page_family(p, name, "gauge", "1: this node has a link to that one.");
+    page_family(p, name, "gauge", "1: this node has a link to that one, and hears from it.");
     for (uint32_t id = 1; id <= map->node_count; id++) {
         char labels[NODE_NAME_MAX + 16];
         if (id != node_self(p->node)) {
             snprintf(labels, sizeof labels, ",peer=\"%s\"", map_node(map, id)->name);
-            page_sample(p, name, labels, peers_up(node_peers(p->node), id));
+            page_sample(p, name, labels, node_is_reachable(p->node, id));
         }
     }
 }

@@ -33,7 +33,7 @@ static bool entrance_read(struct node *n, const struct map_node *node, struct en
     if (text_is_wildcard(&entrance->at)) {
         entrance->at.host[0] = '\0';
     }
-    return entrance->is_self || peers_up(node_peers(n), node->id);
+    return node_is_reachable(n, node->id);
 }
 
 /* The nodes that can be reached, by id. */

@@ -35,7 +35,7 @@ function nodeRow(node, disks) {
   const disk = disks[node.name] || '';
   return [
     { text: node.name, link: node.http ? `http://${node.http}/` : undefined },
-    { text: node.up ? 'up' : 'down', bad: !node.up },
+    { text: node.silent ? 'silent' : node.up ? 'up' : 'down', bad: !node.up },
     { text: disk, bad: disk !== 'well' },
     node.http,
     node.client,

@@ -218,7 +218,9 @@ static bool accepted_on_frame(void *side, const struct frame *f)
     if (a->state == ACCEPTED_SILENT && f->kind == FRAME_HELLO) {
         accepted_on_hello(a, f);
     } else if (a->state == ACCEPTED_WELCOMED && !a->deaf && f->kind >= FRAME_RAFT) {
-        p->config.on_frame(p->config.ctx, a->from->node, f);
+        if (f->kind != FRAME_ALIVE) {
+            p->config.on_frame(p->config.ctx, a->from->node, f);
+        }
     } else {
         accepted_refuse(a, "unexpected frame on an accepted connection");
     }
@@ -230,6 +232,9 @@ static void accepted_on_data(struct stream *s, struct slice bytes)
     struct accepted *a = s->owner;
     if (a->state == ACCEPTED_CLOSING) {
         return;
+    }
+    if (a->state == ACCEPTED_WELCOMED) {
+        dialed_hear(a->from); /* a part of a frame will do: on a slow link a long one takes seconds */
     }
     dkv_err err = peers_input(&a->input, bytes, accepted_on_frame, a);
     if (a->state == ACCEPTED_CLOSING) {

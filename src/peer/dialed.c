@@ -177,6 +177,8 @@ static void dialed_on_welcome(struct dialed *d, const struct frame *f)
         return;
     }
     dialed_move(d, DIALED_UP);
+    d->at_ms = 0;
+    d->unheard_periods = 0;
     dialed_grant_hurries(d);
     dialed_meet(d, &w.who);
     if (d->state != DIALED_UP) {
@@ -265,6 +267,19 @@ static void dialed_say_hello(struct dialed *d)
     buf_fini(&out);
 }
 
+bool dialed_is_silent(const struct dialed *d)
+{
+    return d->state == DIALED_UP && d->unheard_periods > LINK_ALIVE_MISSED_MAX;
+}
+
+void dialed_hear(struct dialed *d)
+{
+    if (dialed_is_silent(d)) {
+        log_info("event=silent node=%s silent=0", d->name);
+    }
+    d->unheard_periods = 0;
+}
+
 void dialed_unheard(struct dialed *d)
 {
     struct peers *p = d->peers;
@@ -298,10 +313,24 @@ void dialed_take(struct dialed *d, struct stream *s)
     dialed_say_hello(d);
 }
 
+/* The periods of all links begin together, so that an idle node wakes once for them. */
+static void dialed_begin_period(struct dialed *d)
+{
+    d->at_ms = (d->peers->now_ms / LINK_ALIVE_MS + 1) * LINK_ALIVE_MS;
+    if (!dialed_is_silent(d) && ++d->unheard_periods > LINK_ALIVE_MISSED_MAX) {
+        log_warn("event=silent node=%s silent=1", d->name);
+    }
+    dialed_send(d, &(struct frame){.kind = FRAME_ALIVE}, true); /* no room: then enough is on its way */
+}
+
 void dialed_tick(struct dialed *d)
 {
     struct peers *p = d->peers;
     if (p->now_ms < dialed_deadline(d)) {
+        return;
+    }
+    if (d->state == DIALED_UP) {
+        dialed_begin_period(d);
         return;
     }
     if (d->state == DIALED_GREETING) {
@@ -315,6 +344,11 @@ void dialed_tick(struct dialed *d)
 
 uint64_t dialed_deadline(const struct dialed *d)
 {
+    if (d->state == DIALED_UP) {
+        bool both_know = d->identity.feature_level >= FRAME_ALIVE_LEVEL &&
+                         d->peers->self.feature_level >= FRAME_ALIVE_LEVEL;
+        return both_know ? d->at_ms : UINT64_MAX;
+    }
     return d->state == DIALED_IDLE || d->state == DIALED_GREETING ? d->at_ms : UINT64_MAX;
 }
 

@@ -27,7 +27,7 @@ void frame_encode(const struct frame *f, struct buf *out)
 
 static bool frame_is_kind(uint8_t kind)
 {
-    return kind >= FRAME_HELLO && kind <= FRAME_MEMORY;
+    return kind >= FRAME_HELLO && kind <= FRAME_ALIVE;
 }
 
 /* What the first bytes tell before the rest is there, so that nobody waits for the end of rubbish. */

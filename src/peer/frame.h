@@ -26,7 +26,10 @@ enum frame_kind {
     FRAME_OFFER = 14,      /* body: a message of repl/message.h, of kind snapshot: fetch this one */
     FRAME_HTTP = 15,       /* body: host:port where the sender's HTTP is to be found */
     FRAME_MEMORY = 16,     /* what the sender holds, and may hold (shard/headroom.h) */
+    FRAME_ALIVE = 17,      /* no body: the sender runs */
 };
+
+#define FRAME_ALIVE_LEVEL 3u /* programs of a lower feature level do not know it */
 
 struct frame {
     enum frame_kind kind;

@@ -157,6 +157,12 @@ bool peers_up(const struct peers *p, uint32_t node)
     return d != NULL && d->state == DIALED_UP;
 }
 
+bool peers_is_silent(const struct peers *p, uint32_t node)
+{
+    const struct dialed *d = peers_find(p, node);
+    return d != NULL && dialed_is_silent(d);
+}
+
 uint64_t peers_rtt_us(const struct peers *p, uint32_t node)
 {
     const struct dialed *d = peers_find(p, node);

@@ -10,8 +10,13 @@
  * (its boot id). A dial that fails in any other way tells nothing: so looks a frozen process or a cut
  * network.
  *
+ * The links of a frozen process stand, for its kernel answers. So each node says ALIVE every LINK_ALIVE_MS,
+ * and one of which no byte has come for LINK_ALIVE_MISSED_MAX of them is silent. Periods are counted, not
+ * time: a node that was frozen itself accuses nobody.
+ *
  * The log says when a link comes up, and why it went down (event=link); of one that stays down it says, now
- * and then, why the last attempt failed (event=unreachable).
+ * and then, why the last attempt failed (event=unreachable); and when a peer falls silent, or speaks again
+ * (event=silent).
  *
  * The newest connection of a peer wins: when a second one is welcomed, the first is closed and nothing of it
  * is heard any more: Raft must never see what an older connection says after a newer one came up. */
@@ -67,7 +72,8 @@ struct peers_config {
     /* The process that greeted last is known to be dead; told once of each. Before anything is heard of the
      * next one. */
     void (*on_died)(void *ctx, uint32_t node);
-    /* A frame of kind RAFT or above from a welcomed peer; the body is valid during the call only. */
+    /* A frame of kind RAFT or above, but ALIVE, from a welcomed peer; the body is valid during the call
+     * only. */
     void (*on_frame)(void *ctx, uint32_t node, const struct frame *f);
 };
 
@@ -111,6 +117,10 @@ uint64_t peers_drained(const struct peers *p, uint32_t node);
 /* Frames to that node can be queued now. */
 bool peers_up(const struct peers *p, uint32_t node);
 
+/* The link is up, but nothing has come from that node for some seconds. Never so of a program that does not
+ * know ALIVE. */
+bool peers_is_silent(const struct peers *p, uint32_t node);
+
 /* What a packet takes there and back, as the kernel measures it, microseconds; 0: not known, or the link is
  * down. */
 uint64_t peers_rtt_us(const struct peers *p, uint32_t node);
@@ -122,7 +132,7 @@ const struct peer_identity *peers_identity(const struct peers *p, uint32_t node)
 /* End of a loop turn: one write per link with anything queued. */
 void peers_flush(struct peers *p);
 
-/* Redials and handshake deadlines. */
+/* Redials, handshake deadlines, and ALIVE. */
 void peers_tick(struct peers *p, uint64_t now_ms);
 uint64_t peers_deadline(const struct peers *p);
 

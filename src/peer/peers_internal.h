@@ -30,7 +30,7 @@ enum dialed_state {
     DIALED_IDLE,     /* until at_ms, then dial */
     DIALED_DIALING,  /* peers_dialed() is due */
     DIALED_GREETING, /* HELLO is sent; at most until at_ms */
-    DIALED_UP,       /* welcomed */
+    DIALED_UP,       /* welcomed; at at_ms it says ALIVE */
     DIALED_CLOSING,  /* on_close is due */
     DIALED_STATES
 };
@@ -53,7 +53,8 @@ struct dialed {
     uint64_t downs;        /* how often it went down: see accepted.c */
     struct buf input;      /* the beginning of a frame */
     struct queue queue;
-    struct accepted *heard; /* the welcomed connection of this peer; NULL: none */
+    struct accepted *heard;   /* the welcomed connection of this peer; NULL: none */
+    unsigned unheard_periods; /* UP: of LINK_ALIVE_MS, that have begun since anything came from it */
     bool has_identity;
     struct peer_identity identity;
     uint64_t former_boot; /* of the process before that one, */
@@ -124,6 +125,10 @@ void dialed_close(struct dialed *d, uint64_t retry_ms, const char *reason);
 
 /* It was welcomed, or welcomed us: this is who it is now. May tell the owner of the death of who it was. */
 void dialed_meet(struct dialed *d, const struct peer_identity *who);
+
+/* Bytes have come from it; and whether that is too long ago. */
+void dialed_hear(struct dialed *d);
+bool dialed_is_silent(const struct dialed *d);
 
 /* The connection over which it was heard is no more, or not the newest: tell the owner. */
 void dialed_unheard(struct dialed *d);

@@ -23,7 +23,8 @@ bool member_view_at(const struct member_list *list, uint32_t i, struct member_vi
     const struct pack_value *v = pack_at(list->members, i);
     *out = (struct member_view){0};
     out->life = pack_find_u64(v, "life");
-    (void)pack_get_bytes(pack_find(v, "http"), &out->http); /* an older node has none */
+    (void)pack_get_bytes(pack_find(v, "http"), &out->http);    /* an older node has none, */
+    (void)pack_get_bool(pack_find(v, "silent"), &out->silent); /* nor this */
     return pack_get_u64(pack_find(v, "id"), &out->id) && pack_get_bytes(pack_find(v, "name"), &out->name) &&
            pack_get_bytes(pack_find(v, "peer"), &out->peer) &&
            pack_get_bytes(pack_find(v, "client"), &out->client) &&
@@ -40,6 +41,7 @@ static struct json *member_view_json(const struct member_view *m)
     json_set(v, "http", json_new_bytes(m->http));
     json_set(v, "up", json_new_bool(m->up));
     json_set(v, "life", json_new_number(m->life));
+    json_set(v, "silent", json_new_bool(m->silent));
     return v;
 }
 

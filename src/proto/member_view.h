@@ -16,6 +16,7 @@ struct member_view {
     struct slice client; /* empty: not known */
     struct slice http;   /* the same */
     bool up;
+    bool silent;   /* not up, though there is a link to it */
     uint64_t life; /* 0: not said */
 };
 

@@ -184,9 +184,10 @@ void node_on_frame(void *ctx, uint32_t from, const struct frame *f)
     case FRAME_HELLO:
     case FRAME_WELCOME:
     case FRAME_REFUSE:
+    case FRAME_ALIVE:
     case FRAME_MAP:
     case FRAME_HTTP:
-        break; /* peers keeps the first three to itself; the others were taken above */
+        break; /* peers keeps the first four to itself; the others were taken above */
     }
 }
 

@@ -271,6 +271,10 @@ void node_hint(struct node *n, uint32_t shard, uint32_t leader);
 /* It is this node, or can be reached and is who it should be: not a new directory that waits to vote. */
 bool node_is_up(const struct node *n, uint32_t node);
 
+/* It is this node, or has a link and is not silent (peer/peers.h). For what people and clients are told:
+ * elections and requests give a frozen node up sooner, by their own timeouts. */
+bool node_is_reachable(const struct node *n, uint32_t node);
+
 /* Pass a request on (see forward_send) and answer one that was passed on to us. DKV_UNAVAILABLE also while
  * this node or the other one does not vote yet. */
 dkv_err node_forward(struct node *n, struct forward *f) MUST_CHECK;

@@ -31,6 +31,11 @@ bool node_is_up(const struct node *n, uint32_t node)
            (peers_up(n->peers, node) && join_hears(&n->join, peers_identity(n->peers, node)));
 }
 
+bool node_is_reachable(const struct node *n, uint32_t node)
+{
+    return node == n->config.self || (peers_up(n->peers, node) && !peers_is_silent(n->peers, node));
+}
+
 /* Does this node act upon the very map that its replica of group 0 holds? */
 static bool node_map_is_decided(struct node *n)
 {
@@ -405,7 +410,8 @@ static dkv_err replace_check(struct node *n, uint32_t node, struct buf *why)
         return DKV_BAD_REQUEST;
     }
     if (node_is_up(n, node)) {
-        buf_printf(why, "node %s is up: only a node that is down can be given up", map_node(map, node)->name);
+        buf_printf(why, "node %s is %s: only a node that is down can be given up", map_node(map, node)->name,
+                   peers_is_silent(n->peers, node) ? "silent, but its process is there" : "up");
         return DKV_BAD_REQUEST;
     }
     dkv_err err = DKV_OK;

@@ -203,6 +203,7 @@ static void peer_try_body(enum frame_kind kind, struct slice body)
     case FRAME_PIECE:
     case FRAME_HTTP:
     case FRAME_MEMORY:
+    case FRAME_ALIVE:
         break; /* arrays of numbers of fixed length, of which every value is allowed */
     case FRAME_MAP:
         peer_try_map(body);

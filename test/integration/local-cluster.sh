@@ -201,6 +201,9 @@ expect 0 cluster pause "$leader"
 names_the_paused() { [[ $(ctl_but "$leader" -t 2s health --cluster) == "not healthy: node $leader does not answer" ]]; }
 wait_until 20 "health to name the paused node" names_the_paused
 expect 0 ctl_but "$leader" -t 2s status
+is_listed_as() { [[ $(ctl_but "$leader" member list | awk -v name="$leader" '$1 == name { print $NF }') == "$1" ]]; }
+wait_until 20 "the list to show the paused node" is_listed_as silent
+wait_until 20 "health to name it still" names_the_paused
 
 say "with most of them paused, health names them beside what follows from it"
 others=()
@@ -220,6 +223,7 @@ wait_until 20 "a write during the pause" quiet ctl_but "$leader" -t 5s put city 
 expect 0 cluster resume "$leader"
 wait_until 20 "$leader to serve" serves_itself "$leader" city
 expect_out Passau ctl_at "$leader" get city
+wait_until 20 "the list to show it up" is_listed_as yes
 
 say "a node that does not exist: usage"
 expect 2 cluster kill n9

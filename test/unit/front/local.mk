@@ -51,6 +51,7 @@ test_front_SOURCES = \
 	test/unit/front/test_scan.c \
 	test/unit/front/test_scrub.c \
 	test/unit/front/test_sessions.c \
+	test/unit/front/test_silent.c \
 	test/unit/front/test_snapshots.c \
 	test/unit/front/test_steady.c \
 	test/unit/front/test_watch.c \

@@ -48,6 +48,7 @@ int main(void)
     srunner_add_suite(runner, http_watch_suite());
     srunner_add_suite(runner, lives_suite());
     srunner_add_suite(runner, sessions_suite());
+    srunner_add_suite(runner, silent_suite());
     srunner_add_suite(runner, snapshots_suite());
     srunner_add_suite(runner, steady_suite());
     srunner_add_suite(runner, apart_suite());

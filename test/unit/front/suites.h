@@ -44,6 +44,7 @@ Suite *copies_suite(void);
 Suite *lives_suite(void);
 Suite *scrub_suite(void);
 Suite *sessions_suite(void);
+Suite *silent_suite(void);
 Suite *snapshots_suite(void);
 Suite *steady_suite(void);
 Suite *apart_suite(void);

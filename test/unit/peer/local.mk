@@ -10,6 +10,7 @@ test_peer_SOURCES = \
 	test/unit/peer/test_peers.c \
 	test/unit/peer/test_queue.c \
 	test/unit/peer/test_reasons.c \
+	test/unit/peer/test_silence.c \
 	test/unit/peer/world.c \
 	test/unit/peer/world.h
 test_peer_LDADD = libpeer.a libtest.a libbase.a $(XXHASH_LIBS) $(LZ4_LIBS) $(CHECK_LIBS)

@@ -7,6 +7,7 @@ Suite *frame_suite(void);
 Suite *greeting_suite(void);
 Suite *queue_suite(void);
 Suite *death_suite(void);
+Suite *silence_suite(void);
 Suite *peers_suite(void);
 Suite *hostile_suite(void);
 Suite *reasons_suite(void);
@@ -18,6 +19,7 @@ int main(void)
     srunner_add_suite(runner, queue_suite());
     srunner_add_suite(runner, peers_suite());
     srunner_add_suite(runner, death_suite());
+    srunner_add_suite(runner, silence_suite());
     srunner_add_suite(runner, hostile_suite());
     srunner_add_suite(runner, reasons_suite());
     srunner_run_all(runner, CK_ENV);

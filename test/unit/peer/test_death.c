@@ -39,9 +39,7 @@ static void lose_both(void)
 static void tick_n1(uint64_t ms)
 {
     w.now_ms += ms;
-    if (w.now_ms >= peers_deadline(w.n1.peers)) {
-        peers_tick(w.n1.peers, w.now_ms);
-    }
+    side_tick(&w, &w.n1);
 }
 
 START_TEST(two_broken_links_and_a_refusal_are_a_death)

@@ -126,7 +126,7 @@ START_TEST(heads_are_judged_before_their_body_comes)
         {1000, 2, FRAME_RAFT, 0, 5, DKV_UNSUPPORTED},
         {1000, 255, FRAME_RAFT, 0, 5, DKV_UNSUPPORTED},
         {1000, 1, 0, 0, 6, DKV_MALFORMED},
-        {1000, 1, FRAME_MEMORY + 1, 0, 6, DKV_MALFORMED},
+        {1000, 1, FRAME_ALIVE + 1, 0, 6, DKV_MALFORMED},
         {1000, 1, 99, 0, 6, DKV_MALFORMED},
         {16, 1, FRAME_RAFT, 1, 20, DKV_UNSUPPORTED},
     };

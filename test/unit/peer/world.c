@@ -173,7 +173,7 @@ struct side *world_other(struct world *w, struct side *side)
     return side == &w->n1 ? &w->n2 : &w->n1;
 }
 
-static void side_tick(struct world *w, struct side *side)
+void side_tick(struct world *w, struct side *side)
 {
     if (w->now_ms >= peers_deadline(side->peers)) {
         peers_tick(side->peers, w->now_ms);

@@ -41,6 +41,9 @@ void world_fini(struct world *w);
 void world_begin_again(struct world *w, struct side *side);
 void side_meet(struct side *side);
 
+/* Tick it, if it is due. */
+void side_tick(struct world *w, struct side *side);
+
 /* Let the time go on, tick those that are due, deliver all. */
 void world_pass(struct world *w, uint64_t ms);
 

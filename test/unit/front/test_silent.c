@@ -1,0 +1,77 @@
+/* test_silent.c - what people and clients are told of a frozen node, whose links stand. */
+#include "unit/front/ask.h"
+#include "unit/front/guest.h"
+#include "unit/front/suites.h"
+
+#define FROZEN_MS  20000u
+#define NOTICED_MS ((uint64_t)(LINK_ALIVE_MISSED_MAX + 2) * LINK_ALIVE_MS)
+
+static struct hall hall;
+static struct guest guest;
+
+/* Node 1 leads, so nodes 2 and 3 have nothing to say to each other. */
+static void setup(void)
+{
+    hall_open(&hall, running(3, 1), 2);
+    guest_call(&guest, &hall);
+    hall_pass(&hall, NOTICED_MS);
+}
+
+static void teardown(void)
+{
+    guest_fini(&guest);
+    hall_close(&hall);
+    world_free(hall.world);
+}
+
+static void expect_in(const char *text, const char *part)
+{
+    ck_assert_msg(strstr(text, part) != NULL, "no \"%s\" in \"%s\"", part, text);
+}
+
+START_TEST(its_slots_go_to_the_others_and_come_back)
+{
+    expect_in(guest_ask(&guest, "CLUSTER SLOTS"), "*3 :10922 :16383 ");
+    world_sleep(hall.world, 3, FROZEN_MS);
+    hall_pass(&hall, NOTICED_MS);
+    expect_in(guest_ask(&guest, "CLUSTER SLOTS"), "*3 :8192 :16383 ");
+    expect_in(guest_ask(&guest, "CLUSTER NODES"), " master,fail ");
+    expect_in(guest_ask(&guest, "CLUSTER INFO"), "cluster_state:ok ");
+    hall_pass(&hall, FROZEN_MS);
+    expect_in(guest_ask(&guest, "CLUSTER SLOTS"), "*3 :10922 :16383 ");
+}
+END_TEST
+
+START_TEST(it_does_not_count_for_a_majority_and_is_named)
+{
+    world_sleep(hall.world, 1, FROZEN_MS);
+    world_sleep(hall.world, 3, FROZEN_MS);
+    hall_pass(&hall, NOTICED_MS);
+    expect_in(guest_ask(&guest, "CLUSTER INFO"), "cluster_state:fail ");
+    expect_in(guest_ask(&guest, "SET a 1"), "(missing: n1, n3)");
+}
+END_TEST
+
+START_TEST(it_is_not_given_up_while_its_process_is_there)
+{
+    struct asked a;
+    struct request replace = replacement("n3");
+    world_sleep(hall.world, 3, FROZEN_MS);
+    hall_pass(&hall, NOTICED_MS);
+    ask(hall.world, 1, &replace, &a);
+    ck_assert_int_eq(a.reply.err, DKV_BAD_REQUEST);
+    expect_in(a.detail, "node n3 is silent, but its process is there");
+}
+END_TEST
+
+Suite *silent_suite(void)
+{
+    Suite *s = suite_create("silent");
+    TCase *t = tcase_create("silent");
+    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_add_test(t, its_slots_go_to_the_others_and_come_back);
+    tcase_add_test(t, it_does_not_count_for_a_majority_and_is_named);
+    tcase_add_test(t, it_is_not_given_up_while_its_process_is_there);
+    suite_add_tcase(s, t);
+    return s;
+}
