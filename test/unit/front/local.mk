@@ -13,6 +13,7 @@ test_front_SOURCES = \
 	test/unit/front/test_apart.c \
 	test/unit/front/test_applying.c \
 	test/unit/front/test_backup.c \
+	test/unit/front/test_carry.c \
 	test/unit/front/test_cluster.c \
 	test/unit/front/test_bounds.c \
 	test/unit/front/test_bulkhead.c \

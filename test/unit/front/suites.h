@@ -6,6 +6,7 @@
 
 Suite *backup_suite(void);
 Suite *bounds_suite(void);
+Suite *carry_suite(void);
 Suite *cluster_suite(void);
 Suite *bulkhead_suite(void);
 Suite *crowd_suite(void);
