@@ -66,7 +66,7 @@ ends_at_sigterm "$run" "a run whose cluster starts"
 wait_until 10 "its nodes to end" all_are_down 11
 
 say "a run that did not get on has no faults after its time"
-"$BIN/dkvctl" chaos run --seconds 6 --seed 3 --faults partition --out "$DIR/out" >"$DIR/late" 2>&1 &
+"$BIN/dkvctl" chaos run --seconds 6 --seed 3 --faults partition --out "$DIR/out" -o json >"$DIR/verdict" 2>"$DIR/late" &
 run=$!
 OTHERS+=("$run")
 wait_until 60 "the load to begin" test -s "$DIR/out/3/history.jsonl"
@@ -77,6 +77,9 @@ wait_until 30 "its time to be over" its_time_is_over
 kill -CONT "$run"
 wait "$run" || fail "$(<"$DIR/late")"
 [[ -z $(awk '/ s  partition n/ && $1 >= 6' "$DIR/late") ]] || fail "$(<"$DIR/late")"
+grep -q ' s  all is healed' "$DIR/late" || fail "no timeline: $(<"$DIR/late")"
+[[ $(<"$DIR/verdict") == '{"seed":3,'*'"history":{"verdict":"linearizable",'*'"good":true,"blame":null}' ]] ||
+    fail "the verdict as JSON: $(<"$DIR/verdict")"
 
 say "a node that dies by itself is bad, and ends the run: shards that had no time are not blamed"
 "$BIN/dkvctl" chaos run --seconds 600 --seed 13 --faults slow-link --out "$DIR/out" >"$DIR/died" 2>&1 &

@@ -20,6 +20,9 @@ while read -r name verdict lines; do
     fi
     [[ $shown == "$lines" ]] || fail "$name: shows the lines '$shown' and not '$lines'"
     [[ $(tail -n 1 "$DIR/out") == "$verdict: operations="* ]] || fail "$name: $(<"$DIR/out")"
+    expect "$code" "$BIN/dkvctl" check -o json "$histories/$name.jsonl"
+    in_json=$(grep -oE '"lines":\[[0-9,]*' <<<"$OUT" | head -n 1 | sed 's/.*\[//; s/,/ /g') || true
+    [[ $OUT == "{\"verdict\":\"$verdict\","* && $in_json == "$lines" ]] || fail "$name as JSON: $OUT"
     count=$((count + 1))
 done <"$histories/expected"
 ((count >= 70)) || fail "only $count histories"

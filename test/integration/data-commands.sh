@@ -228,6 +228,9 @@ say "variables that are meant for lock and get change no write"
 DKVCTL_TTL=1h DKVCTL_HEX=1 expect_out OK ctl put plain 1234
 expect 0 ctl -o json get --meta plain
 [[ $OUT == *'"value":"1234"'* && $OUT != *'"ttl_ms":3'* ]] || fail "stored $OUT"
+id=$(json_field id <<<"$OUT")
+expect_out 1234 ctl get --meta plain
+[[ $ERR == "id=$id version=1 "* ]] || fail "get --meta says: $ERR"
 expect_out 1 ctl delete plain
 
 say "delete --prefix goes over all shards in batches and needs --yes"

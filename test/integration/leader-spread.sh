@@ -14,6 +14,20 @@ cluster_wait_spread
 for name in "${NAMES[@]}"; do
     (($(leaders | awk -v name="$name" '$2 == name' | wc -l) == SHARDS / NODES)) || fail "$name: $(leaders)"
 done
+in_json=$(ctl leader list -o json | grep -oE '"id":[0-9]+,"leader":"n.","meant":"n."' | tr -d '"' | sed -E 's/,?[a-z]+:/ /g; s/^ //')
+[[ $in_json == "$(leaders)" ]] || fail "leader list -o json has '$in_json', the table '$(leaders)'"
+
+say "the ring is shared out whole, and a key is where its shard is"
+expect 0 ctl ring stats -o json
+ppm=$(grep -oE '"share_ppm":[0-9]+' <<<"$OUT" | cut -d : -f 2)
+awk -v shards="$SHARDS" -v said="$(json_field deviation_ppm <<<"$OUT")" '{ sum += $1; squares += ($1 - 1e6 / shards) ^ 2 }
+    END { exit !(NR == shards && (sum - 1e6) ^ 2 <= shards ^ 2 && (sqrt(squares / NR) - said) ^ 2 <= 4) }' <<<"$ppm" ||
+    fail "shares or deviation do not add up: $OUT"
+expect 0 ctl ring stats -o raw
+[[ $(awk '/^[0-9]/ { print $3 }' <<<"$OUT") == "$(awk '{ printf "%d.%02d%%\n", $1 / 1e4, $1 / 100 % 100 }' <<<"$ppm")" ]] ||
+    fail "the table has other shares: $OUT"
+expect 0 ctl ring locate "${KEY_OF[2]}" -o raw
+[[ $(xargs <<<"$OUT") == '2 n2 n2,n3,n1' ]] || fail "ring locate says: $OUT"
 
 say "a transfer by hand, asked of any node, moves it and it stays"
 expect_out n3 ctl_at n2 leader transfer 1 n3

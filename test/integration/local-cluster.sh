@@ -181,6 +181,9 @@ expect 0 cluster status
 for name in n1 n2 n3; do
     [[ $OUT == *"$name"* ]] || fail "cluster status does not show $name: $OUT"
 done
+first=$(cluster status -o raw | awk '$1 == "n1" { print $3 }')
+expect 0 cluster status -o json
+[[ $OUT == *"\"nodes\":[{\"name\":\"n1\",\"state\":\"up\",\"pid\":$first,"*'"name":"n3"'* ]] || fail "as JSON: $OUT"
 
 say "logs of a node"
 expect 0 cluster logs n1

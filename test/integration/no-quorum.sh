@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # With two of three nodes dead a stale read is answered at once, a linearizable one is refused with exit 5, and a write
-# is never reported as done.
+# is never reported as done. A watch waits, and goes on with the quorum.
 source "$(dirname "$0")/../lib/cluster.sh"
 cluster_init "$@"
 cluster_start
@@ -10,6 +10,10 @@ survivor=n2
 expect_out OK ctl put "$key" before
 # The survivor has certainly applied it once it has served it itself.
 expect_out before ctl_at "$survivor" get "$key"
+"$BIN/dkvctl" -e "$ENDPOINTS" -t 1s -o json watch "$key" >"$DIR/events" 2>"$DIR/watch.err" &
+OTHERS+=("$!")
+watch_shows() { grep -q "^{\"event\":\"PUT\",\"key\":\"$key\",\"value\":\"$1\"," "$DIR/events"; } # VALUE
+wait_until 20 "the watch to begin" eval 'quiet ctl put "$key" before && watch_shows before'
 node_kill n1
 expect 0 ctl_at "$survivor" status
 [[ $ERR != *'cut off'* ]] || fail "with a majority, status says: $ERR"
@@ -42,6 +46,8 @@ expect 5 ctl_at "$survivor" -t 1s put "$key" after
 complaints() { grep -cF "event=unhealthy reason=\"only 1 of 3 nodes can be reached $missing\"" "$DIR/$survivor.log"; }
 wait_until 20 "the log to say so" eval '(($(complaints) == 1))'
 
+wait_until 30 "the watch to tell that it waits" grep -q '; trying again$' "$DIR/watch.err"
+
 say "a survivor that starts again alone still serves what it knew"
 node_stop "$survivor"
 node_start "$survivor"
@@ -58,6 +64,7 @@ expect 0 ctl get "$key"
 [[ $OUT == before || ($OUT == after && $code == 6) ]] || fail "the value is '$OUT' after a put that left with $code"
 expect_out OK ctl put "$key" again
 expect_out again ctl get "$key"
+wait_until 30 "the watch to go on" watch_shows again
 wait_until 20 "the log of $survivor to say that it is well" grep -q 'event=healthy ' "$DIR/$survivor.log"
 
 say "a client gets past a node that is cut off and an endpoint where nobody is"
