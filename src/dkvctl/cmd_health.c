@@ -1,7 +1,7 @@
 /* cmd_health.c - health: is the node asked well, and with --cluster all others and every shard.
  *
- * Whether a node is there is asked twice: the node asked knows by its links who is down, and gathering the
- * shards' state shows who has links and does not answer, as a frozen process does. */
+ * Whether a node is there is asked twice: the node asked knows who is down or has been silent for seconds,
+ * and gathering the shards' state shows who does not answer now, as a process that has just frozen. */
 #include "base/reader.h"
 #include "base/rest.h"
 #include "dkvctl/ctl.h"

@@ -164,6 +164,12 @@ static void dialed_grant_hurries(struct dialed *d)
     }
 }
 
+/* The periods of all links begin together, so that an idle node wakes once for them. */
+static uint64_t dialed_next_period(const struct dialed *d)
+{
+    return (d->peers->now_ms / LINK_ALIVE_MS + 1) * LINK_ALIVE_MS;
+}
+
 static void dialed_on_welcome(struct dialed *d, const struct frame *f)
 {
     struct peers *p = d->peers;
@@ -177,7 +183,7 @@ static void dialed_on_welcome(struct dialed *d, const struct frame *f)
         return;
     }
     dialed_move(d, DIALED_UP);
-    d->at_ms = 0;
+    d->at_ms = dialed_next_period(d);
     d->unheard_periods = 0;
     dialed_grant_hurries(d);
     dialed_meet(d, &w.who);
@@ -313,10 +319,9 @@ void dialed_take(struct dialed *d, struct stream *s)
     dialed_say_hello(d);
 }
 
-/* The periods of all links begin together, so that an idle node wakes once for them. */
 static void dialed_begin_period(struct dialed *d)
 {
-    d->at_ms = (d->peers->now_ms / LINK_ALIVE_MS + 1) * LINK_ALIVE_MS;
+    d->at_ms = dialed_next_period(d);
     if (!dialed_is_silent(d) && ++d->unheard_periods > LINK_ALIVE_MISSED_MAX) {
         log_warn("event=silent node=%s silent=1", d->name);
     }

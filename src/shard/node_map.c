@@ -411,7 +411,7 @@ static dkv_err replace_check(struct node *n, uint32_t node, struct buf *why)
     }
     if (node_is_up(n, node)) {
         buf_printf(why, "node %s is %s: only a node that is down can be given up", map_node(map, node)->name,
-                   peers_is_silent(n->peers, node) ? "silent, but its process is there" : "up");
+                   peers_is_silent(n->peers, node) ? "silent, but its link still stands" : "up");
         return DKV_BAD_REQUEST;
     }
     dkv_err err = DKV_OK;

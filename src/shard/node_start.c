@@ -17,6 +17,8 @@
 #include "shard/drift.h"
 #include "shard/snapshots.h"
 
+_Static_assert(FRAME_ALIVE_LEVEL == MAP_LEVEL_COMMANDS_2, "peer, which knows no map, has another level");
+
 /* ---- replay ------------------------------------------------------------------------------------------- */
 
 /* NULL: no map of this cluster has such a group. */

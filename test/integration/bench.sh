@@ -45,7 +45,7 @@ done
 expect 0 bench --rate 0 --pipeline 4 --histogram
 [[ $(field errors)$(field unknown) == 00 && $OUT == *'"histogram":[{"to_us":'* ]] || fail "$OUT"
 
-say "the picture of latencies has every request, also the last of each client, which is answered after the end"
+say "the picture of latencies has every operation, and at most one more of each client, answered after the end"
 expect 0 ctl -q bench --clients 4 --keys 50 --keys-by zipfian --seconds 1 --histogram
 awk '$1 == "operations" { all = $2 } / ms +[0-9]+ +[0-9.]+%/ { drawn += $5; last = $6 }
     END { exit !(all > 0 && drawn >= all && drawn <= all + 4 && last == "100.000%") }' <<<"$OUT" || fail "$OUT"

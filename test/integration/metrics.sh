@@ -128,3 +128,15 @@ for name in "${NAMES[@]}"; do
     wait_until 20 "leaders" eval "[[ \$(sample $name dkv_shards_without_leader '') == 0 ]]"
     [[ $(sample "$name" dkv_disk_full '') == 0 ]] || fail "the disk of $name is full"
 done
+
+say "a node that is frozen is not up either, though its link stands"
+read -r frozen awake <<<"$(printf '%s\n' "${NAMES[@]}" | grep -vx "$leader" | xargs)"
+lines=$(wc -l <"$DIR/$awake.log")
+node_signal STOP "$frozen"
+wait_until 20 "$awake to miss it" logged_since "$awake" "$lines" "warn event=silent node=$frozen silent=1"
+[[ $(sample "$awake" dkv_peer_up '') == 0 ]] || fail "$awake tells of a peer that is up"
+expect 9 ctl_at "$awake" health
+[[ $OUT == 'not healthy: only 1 of 3 nodes can be reached'* ]] || fail "health says: $OUT"
+node_signal CONT "$frozen"
+wait_until 20 "$awake to hear it" logged_since "$awake" "$lines" "info event=silent node=$frozen silent=0"
+[[ $(sample "$awake" dkv_peer_up "peer=\"$frozen\"") == 1 ]] || fail "$frozen is not up again"

@@ -52,7 +52,7 @@ START_TEST(it_does_not_count_for_a_majority_and_is_named)
 }
 END_TEST
 
-START_TEST(it_is_not_given_up_while_its_process_is_there)
+START_TEST(it_is_not_given_up_while_its_link_stands)
 {
     struct asked a;
     struct request replace = replacement("n3");
@@ -60,7 +60,7 @@ START_TEST(it_is_not_given_up_while_its_process_is_there)
     hall_pass(&hall, NOTICED_MS);
     ask(hall.world, 1, &replace, &a);
     ck_assert_int_eq(a.reply.err, DKV_BAD_REQUEST);
-    expect_in(a.detail, "node n3 is silent, but its process is there");
+    expect_in(a.detail, "node n3 is silent, but its link still stands");
 }
 END_TEST
 
@@ -71,7 +71,7 @@ Suite *silent_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, its_slots_go_to_the_others_and_come_back);
     tcase_add_test(t, it_does_not_count_for_a_majority_and_is_named);
-    tcase_add_test(t, it_is_not_given_up_while_its_process_is_there);
+    tcase_add_test(t, it_is_not_given_up_while_its_link_stands);
     suite_add_tcase(s, t);
     return s;
 }

@@ -12,7 +12,7 @@ static struct world w;
 static struct pipe *to_n2; /* what n1 dialed */
 static struct pipe *to_n1;
 
-/* Programs of these feature levels meet, and a period begins. */
+/* Programs of these feature levels meet, at the beginning of a period. */
 static void meet(uint32_t level_1, uint32_t level_2)
 {
     world_init(&w);
@@ -23,7 +23,6 @@ static void meet(uint32_t level_1, uint32_t level_2)
     to_n2 = world_connect(&w, &w.n1);
     to_n1 = world_connect(&w, &w.n2);
     world_run(&w);
-    world_pass(&w, 0);
     buf_reset(&w.n1.log);
     buf_reset(&w.n2.log);
 }
@@ -96,6 +95,7 @@ START_TEST(a_link_that_is_down_or_new_is_not_silent)
     pass_alone(STEP_MS);
     world_connect(&w, &w.n1);
     world_run(&w);
+    pass_alone(PATIENCE_MS);
     ck_assert(!peers_is_silent(w.n1.peers, 2) && peers_up(w.n1.peers, 2));
 }
 END_TEST
