@@ -14,7 +14,8 @@ cluster_wait_spread
 for name in "${NAMES[@]}"; do
     (($(leaders | awk -v name="$name" '$2 == name' | wc -l) == SHARDS / NODES)) || fail "$name: $(leaders)"
 done
-in_json=$(ctl leader list -o json | grep -oE '"id":[0-9]+,"leader":"n.","meant":"n."' | tr -d '"' | sed -E 's/,?[a-z]+:/ /g; s/^ //')
+in_json=$(ctl leader list -o json | grep -oE '"id":[0-9]+,"leader":"n.","meant":"n."' |
+    tr -d '"' | sed -E 's/,?[a-z]+:/ /g; s/^ //')
 [[ $in_json == "$(leaders)" ]] || fail "leader list -o json has '$in_json', the table '$(leaders)'"
 
 say "the ring is shared out whole, and a key is where its shard is"
