@@ -22,7 +22,7 @@ cases=(
     "version 2 | 1000000002"
     "version 255 | 10000000ff"
     "kind 0 | 100000000100"
-    "kind 17 | 100000000111"
+    "kind 18 | 100000000112"
     "kind 255 | 1000000001ff"
     "a wrong checksum | 10000000""01010000${head}deadbeef"
     "a checksum of zeroes | 10000000""01040000${head}00000000"
