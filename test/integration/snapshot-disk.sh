@@ -13,7 +13,8 @@ rounds=16 # 160 MiB of log at each node, which does not compress
 live=$((keys * (value + 16)))
 bound=$((3 * live + 128 * 1024 * 1024))
 
-used() { du -sb "$DIR/$1" | cut -f 1; } # NAME
+# Files are renamed and removed meanwhile, at which du fails.
+used() { find "$DIR/$1" -ignore_readdir_race -printf '%s\n' | awk '{ n += $1 } END { printf "%.0f\n", n }'; } # NAME
 
 # Random bytes as base64: 6 bits of noise in each byte, and nothing that repeats.
 values() { # ROUND
