@@ -219,17 +219,27 @@ node_stop() { # NAME
     [[ $EXIT_CODE == 0 ]] || fail "node $1 left with exit code $EXIT_CODE after SIGTERM: $(tail -n 3 "$DIR/$1.log")"
 }
 
-# Start all nodes and wait until every shard takes writes.
+# Start all nodes and wait until all vote and every shard has a leader. A node that comes last to a new cluster has to meet
+# all others first: it would wait for ever for one that the test kills too soon.
 cluster_start_nodes() {
     local name
     cluster_plan
     for name in "${NAMES[@]}"; do
         node_start "$name"
     done
+    wait_until 30 "all nodes to vote" every_node_has_voted
     cluster_wait_ready
 }
 
-# The same, and find a key of each shard. With hundreds of shards that takes minutes.
+every_node_has_voted() {
+    local name
+    nodes_are_alive
+    for name in "${NAMES[@]}"; do
+        grep -qs event=voting "$DIR/$name.log" || return 1
+    done
+}
+
+# As cluster_start_nodes, and find a key of each shard. With hundreds of shards that takes minutes.
 cluster_start() {
     cluster_start_nodes
     cluster_find_keys
