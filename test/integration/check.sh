@@ -21,7 +21,8 @@ while read -r name verdict lines; do
     [[ $shown == "$lines" ]] || fail "$name: shows the lines '$shown' and not '$lines'"
     [[ $(tail -n 1 "$DIR/out") == "$verdict: operations="* ]] || fail "$name: $(<"$DIR/out")"
     expect "$code" "$BIN/dkvctl" check -o json "$histories/$name.jsonl"
-    in_json=$(grep -oE '"lines":\[[0-9,]*' <<<"$OUT" | head -n 1 | sed 's/.*\[//; s/,/ /g') || true
+    in_json='' # a good history has no lines
+    [[ ! $OUT =~ \"lines\":\[([0-9,]*) ]] || in_json=${BASH_REMATCH[1]//,/ }
     [[ $OUT == "{\"verdict\":\"$verdict\","* && $in_json == "$lines" ]] || fail "$name as JSON: $OUT"
     count=$((count + 1))
 done <"$histories/expected"
