@@ -76,6 +76,13 @@ dkv_err delete_at(struct world *w, uint32_t node, const char *key)
     return a.reply.err;
 }
 
+void fill_noise(struct rng *rng, uint64_t *words, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        words[i] = rng_next(rng);
+    }
+}
+
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes)
 {
     static uint64_t value[VALUE_BYTES_MAX / 8];
@@ -84,9 +91,7 @@ void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes)
         struct asked a;
         char key[16];
         snprintf(key, sizeof key, "k%u", i);
-        for (size_t k = 0; k < bytes / 8; k++) {
-            value[k] = rng_next(&rng);
-        }
+        fill_noise(&rng, value, bytes / 8);
         struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(value, bytes)};
         ask(w, node, &p, &a);
         ck_assert_int_eq(a.reply.err, DKV_OK);

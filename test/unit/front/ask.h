@@ -32,6 +32,9 @@ dkv_err put_at(struct world *w, uint32_t node);
 /* The same of a delete of that key. */
 dkv_err delete_at(struct world *w, uint32_t node, const char *key);
 
+/* n words that do not compress. */
+void fill_noise(struct rng *rng, uint64_t *words, size_t n);
+
 /* Put so many keys, k0 and on, through that node, each with a value that does not compress. */
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes);
 

@@ -29,9 +29,7 @@ static void put_into(uint32_t shard, unsigned keys, unsigned puts)
     char tag[16];
     struct asked a;
     for (unsigned i = 0; i < puts; i++) {
-        for (size_t k = 0; k < sizeof noise / sizeof noise[0]; k++) {
-            noise[k] = rng_next(&world->rng);
-        }
+        fill_noise(&world->rng, noise, sizeof noise / sizeof noise[0]);
         snprintf(key, sizeof key, "{%s}%u", key_in(world, shard, tag), i % keys);
         struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(noise, sizeof noise)};
         ask(world, 1, &p, &a);

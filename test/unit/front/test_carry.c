@@ -19,9 +19,7 @@ static uint64_t keep_busy(struct world *w, uint64_t bytes)
     uint64_t most = 0;
     for (uint64_t written = 0; written < bytes; written += sizeof noise) {
         struct asked a;
-        for (size_t i = 0; i < sizeof noise / sizeof noise[0]; i++) {
-            noise[i] = rng_next(&w->rng);
-        }
+        fill_noise(&w->rng, noise, sizeof noise / sizeof noise[0]);
         ask(w, 1, &p, &a);
         ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
         uint64_t held = journal_held(w->hosts[1].node->journal);

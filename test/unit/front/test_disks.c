@@ -58,9 +58,7 @@ static void leave_room(uint32_t node, uint64_t bytes)
 static struct request large_put(void)
 {
     static uint64_t value[4000];
-    for (size_t k = 0; k < sizeof value / sizeof value[0]; k++) {
-        value[k] = rng_next(&world->rng);
-    }
+    fill_noise(&world->rng, value, sizeof value / sizeof value[0]);
     return (struct request){.op = OP_PUT, .key = slice_str("k"), .value = slice_of(value, sizeof value)};
 }
 
@@ -221,9 +219,7 @@ START_TEST(deletes_on_a_full_disk_make_its_snapshots_smaller)
     for (unsigned i = 0; i < 30; i++) { /* more than the last changes, which stay, may take */
         char key[8];
         snprintf(key, sizeof key, "k%u", i);
-        for (size_t k = 0; k < sizeof value / sizeof value[0]; k++) {
-            value[k] = rng_next(&rng); /* nothing to compress */
-        }
+        fill_noise(&rng, value, sizeof value / sizeof value[0]); /* nothing to compress */
         struct request p = {.op = OP_PUT, .key = slice_str(key), .value = slice_of(value, sizeof value)};
         ask(world, 1, &p, &a);
         ck_assert_int_eq(a.reply.err, DKV_OK);

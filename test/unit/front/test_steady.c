@@ -66,9 +66,7 @@ START_TEST(entries_get_through_a_link_that_requests_keep_full)
     pass_ms(world, 5000);
     world->hosts[1].node->config.appends_bytes = LARGE_BYTES;
     ck_assert(world_leader(world, 1) == 1 && world_leader(world, 2) == 2);
-    for (size_t i = 0; i < sizeof noise / sizeof noise[0]; i++) {
-        noise[i] = rng_next(&world->rng);
-    }
+    fill_noise(&world->rng, noise, sizeof noise / sizeof noise[0]);
     struct request large = put(key_in(world, 2, there), "");
     struct request small = put(key_in(world, 1, here), "v");
     large.value = slice_of(noise, sizeof noise);
