@@ -111,3 +111,18 @@ void explain_missing(struct node *n, const struct map_shard *of, struct buf *out
     }
     buf_put_text(out, before[0] == ',' ? ")" : "");
 }
+
+bool explain_minority(struct node *n, struct buf *why)
+{
+    uint32_t all = node_map(n)->node_count;
+    uint32_t up = 0;
+    for (uint32_t id = 1; id <= all; id++) {
+        up += node_is_reachable(n, id);
+    }
+    bool is_minority = up <= all / 2;
+    if (is_minority && why != NULL) {
+        buf_printf(why, "only %u of %u nodes can be reached", up, all);
+        explain_missing(n, NULL, why);
+    }
+    return is_minority;
+}

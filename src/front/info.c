@@ -148,16 +148,7 @@ static void info_filled(const struct router *r, struct buf *reason)
 
 static void info_quorum(const struct router *r, struct buf *reason)
 {
-    struct node *n = router_node(r);
-    const struct map *map = node_map(n);
-    uint32_t up = 0;
-    for (uint32_t id = 1; id <= map->node_count; id++) {
-        up += node_is_reachable(n, id);
-    }
-    if (up <= map->node_count / 2) {
-        buf_printf(reason, "only %u of %u nodes can be reached", up, map->node_count);
-        explain_missing(n, NULL, reason);
-    }
+    (void)explain_minority(router_node(r), reason);
 }
 
 static void info_leaders(const struct router *r, struct buf *reason)

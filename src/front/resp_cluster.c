@@ -2,7 +2,11 @@
  *
  * Any node takes any key, so nobody is ever sent elsewhere. The slots are shared out evenly over the nodes
  * that can be reached, as doors to go in by and nothing else: such a client spreads its requests, and when a
- * node is gone and it asks anew, the others share its slots. */
+ * node is gone and it asks anew, the others share its slots.
+ *
+ * A node that reaches no majority shares nothing out. It may be the one that is cut off, and a client that
+ * took its word would send it everything, and forget the others. Refused, a client asks the next node. */
+#include "front/explain.h"
 #include "front/resp_internal.h"
 
 #include "topo/slot.h"
@@ -62,13 +66,30 @@ static struct node *cluster_node(const struct resp_call *call)
     return router_node(call->conn->door->router);
 }
 
+/* As entrances_find(), for a client that asks the way. False: it was refused. */
+static bool entrances_offer(struct resp_call *call, struct entrances *out)
+{
+    struct buf why = {0};
+    bool is_refused = explain_minority(cluster_node(call), &why);
+    if (is_refused) {
+        buf_put_text(&why, ": CLUSTERDOWN here, ask another"); /* redis-py 4 seeks the word in the text */
+        resp_put_error(&call->out, "CLUSTERDOWN", buf_slice(&why));
+    } else {
+        entrances_find(cluster_node(call), out);
+    }
+    buf_fini(&why);
+    return !is_refused;
+}
+
 /* ---- answers ------------------------------------------------------------------------------------------ */
 
 static void cluster_slots(struct resp_call *call)
 {
     struct node *n = cluster_node(call);
     struct entrances entrances;
-    entrances_find(n, &entrances);
+    if (!entrances_offer(call, &entrances)) {
+        return;
+    }
     resp_put_array(&call->out, entrances.n);
     for (uint32_t i = 0; i < entrances.n; i++) {
         char name[CLUSTER_ID_BYTES];
@@ -89,7 +110,9 @@ static void cluster_shards(struct resp_call *call)
     struct node *n = cluster_node(call);
     const struct resp_out *out = &call->out;
     struct entrances entrances;
-    entrances_find(n, &entrances);
+    if (!entrances_offer(call, &entrances)) {
+        return;
+    }
     resp_put_array(out, entrances.n);
     for (uint32_t i = 0; i < entrances.n; i++) {
         const struct entrance *entrance = &entrances.of[i];
@@ -138,7 +161,9 @@ static void cluster_nodes(struct resp_call *call)
     struct entrances entrances;
     struct buf text = {0};
     uint32_t i = 0;
-    entrances_find(n, &entrances);
+    if (!entrances_offer(call, &entrances)) {
+        return;
+    }
     for (uint32_t id = 1; id <= map->node_count; id++) {
         struct entrance entrance;
         bool is_up = entrance_read(n, map_node(map, id), &entrance);
@@ -166,8 +191,8 @@ static void cluster_info(struct resp_call *call)
         "cluster_state:%s\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\ncluster_slots_pfail:0\r\n"
         "cluster_slots_fail:0\r\ncluster_known_nodes:%u\r\ncluster_size:%u\r\ncluster_current_epoch:%" PRIu64
         "\r\ncluster_my_epoch:%" PRIu64 "\r\n",
-        entrances.n > map->node_count / 2 ? "ok" : "fail", SLOTS, SLOTS, map->node_count, entrances.n,
-        map->epoch, map->epoch);
+        explain_minority(n, NULL) ? "fail" : "ok", SLOTS, SLOTS, map->node_count, entrances.n, map->epoch,
+        map->epoch);
     resp_put_verbatim(&call->out, buf_slice(&text));
     buf_fini(&text);
 }

@@ -67,6 +67,7 @@ integration_tests = \
 	test/integration/replace-wait.sh \
 	test/integration/request-id.sh \
 	test/integration/resp.sh \
+	test/integration/resp-cut-off.sh \
 	test/integration/resp-multi.sh \
 	test/integration/rolling-restart.sh \
 	test/integration/rotten-disk.sh \

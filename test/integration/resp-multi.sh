@@ -2,16 +2,12 @@
 # Transactions of Redis clients: what python3-redis does with MULTI, EXEC, DISCARD and WATCH is done, all of it or nothing;
 # clients that count together with WATCH are right to the last one while leaders are killed.
 source "$(dirname "$0")/../lib/cluster.sh"
-python=/usr/bin/python3
-if ! "$python" -c 'import redis' 2>/dev/null; then
-    echo "  skipped: needs python3-redis"
-    exit 77
-fi
+need_redis_py
 SHARDS=4
 cluster_init "$@"
 cluster_start
 
-"$python" "$(dirname "${BASH_SOURCE[0]}")/resp-multi.py" "$DIR/stop" "$(client_port n1)" "$(client_port n2)" \
+"$PYTHON" "$(dirname "${BASH_SOURCE[0]}")/resp-multi.py" "$DIR/stop" "$(client_port n1)" "$(client_port n2)" \
     "$(client_port n3)" >"$DIR/python.out" 2>&1 &
 clients=$!
 OTHERS+=("$clients")

@@ -6,11 +6,8 @@ source "$(dirname "$0")/../lib/cluster.sh"
 for tool in redis-cli redis-benchmark redis-check-rdb nc cc; do
     command -v "$tool" >/dev/null || { echo "  skipped: needs $tool" && exit 77; }
 done
-python=/usr/bin/python3
-if ! "$python" -c 'import redis' 2>/dev/null || [[ ! -e /usr/include/hiredis/hiredis.h ]]; then
-    echo "  skipped: needs python3-redis and libhiredis-dev"
-    exit 77
-fi
+[[ -e /usr/include/hiredis/hiredis.h ]] || { echo "  skipped: needs libhiredis-dev" && exit 77; }
+need_redis_py
 SHARDS=4
 cluster_init "$@"
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -36,7 +33,7 @@ as_redis() { # FLAG: its version of the protocol
 }
 as_redis -2
 as_redis -3
-expect 0 "$python" "$here/resp-random.py" "${DKV_TEST_SEED:-$RANDOM}" "$redis" "$(client_port n1)"
+expect 0 "$PYTHON" "$here/resp-random.py" "${DKV_TEST_SEED:-$RANDOM}" "$redis" "$(client_port n1)"
 say "$OUT"
 
 [[ $(cli n1 -3 --no-raw cluster slots | grep -c '4) (empty hash)$') == "$NODES" ]] ||
@@ -48,10 +45,10 @@ numbers_of() { # PORT
 }
 diff <(numbers_of "$redis" | grep -Evx 'watch|lib-ver|io-thread') <(numbers_of "$(client_port n1)") ||
     fail "CLIENT INFO has other numbers than that of Redis"
-expect 0 "$python" -c "import redis; redis.Redis(port=$(client_port n1)).client_info()"
+expect 0 "$PYTHON" -c "import redis; redis.Redis(port=$(client_port n1)).client_info()"
 
 # The manual has every command with its arguments, as redis-cli shows them while one types, and no other.
-commands() { cli n1 --json command docs | "$python" -c 'import json, sys
+commands() { cli n1 --json command docs | "$PYTHON" -c 'import json, sys
 for name, docs in json.load(sys.stdin).items():
     print(name.upper(), *[argument["name"] for argument in docs["arguments"]])'; }
 diff <(commands | sort) <(sed -n '/^.Sh REDIS CLIENTS/,/^.Sh FILES/{s/"$//; s/^.It Li "\{0,1\}//p}' \
@@ -86,7 +83,7 @@ cc -Wall -o "$DIR/hiredis" "$here/resp-hiredis.c" -lhiredis || fail "the program
 
 # --- Python, through the death of leaders -----------------------------------------------------------------------
 
-"$python" "$here/resp-clients.py" "$DIR/stop" "$(client_port n1)" "$(client_port n2)" "$(client_port n3)" \
+"$PYTHON" "$here/resp-clients.py" "$DIR/stop" "$(client_port n1)" "$(client_port n2)" "$(client_port n3)" \
     >"$DIR/python.out" 2>&1 &
 clients=$!
 OTHERS+=("$clients")

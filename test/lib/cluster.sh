@@ -209,6 +209,9 @@ ends_at_sigterm() { # PID WHAT [EXIT-CODES], as 143|6; else it is to end by the 
 has_sanitizers() { grep -q '__[at]san_init' "$1"; } # PROGRAM
 need_plain_build() { ! has_sanitizers "$BIN/dkvd" || { say "NOT SHOWN: needs a build without sanitizers" && exit 77; }; }
 
+PYTHON=/usr/bin/python3 # the one that has Debian's packages
+need_redis_py() { quiet "$PYTHON" -c 'import redis' || { say "NOT SHOWN: needs python3-redis" && exit 77; }; }
+
 fills_up() { # PIPE: it is given more, and is full
     [[ $(LC_ALL=C dd if=/dev/zero of="$1" bs=1 count=4097 oflag=nonblock 2>&1) == *'temporarily unavailable'* ]]
 }

@@ -52,6 +52,21 @@ START_TEST(it_does_not_count_for_a_majority_and_is_named)
 }
 END_TEST
 
+/* It cannot tell whether the others are frozen, or it is cut off from them. */
+START_TEST(a_node_that_hears_no_majority_shares_no_slots_out)
+{
+    static const char *const questions[] = {"CLUSTER SLOTS", "CLUSTER SHARDS", "CLUSTER NODES"};
+    world_sleep(hall.world, 1, FROZEN_MS);
+    world_sleep(hall.world, 3, FROZEN_MS);
+    hall_pass(&hall, NOTICED_MS);
+    ck_assert_str_eq(
+        guest_ask(&guest, questions[_i]),
+        "-CLUSTERDOWN only 1 of 3 nodes can be reached (missing: n1, n3): CLUSTERDOWN here, ask another");
+    hall_pass(&hall, FROZEN_MS);
+    expect_in(guest_ask(&guest, questions[_i]), "16383");
+}
+END_TEST
+
 START_TEST(it_is_not_given_up_while_its_link_stands)
 {
     struct asked a;
@@ -71,6 +86,7 @@ Suite *silent_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, its_slots_go_to_the_others_and_come_back);
     tcase_add_test(t, it_does_not_count_for_a_majority_and_is_named);
+    tcase_add_loop_test(t, a_node_that_hears_no_majority_shares_no_slots_out, 0, 3);
     tcase_add_test(t, it_is_not_given_up_while_its_link_stands);
     suite_add_tcase(s, t);
     return s;

@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# A client for Redis Cluster gets away from the node that it knows first, when that is cut off from the other nodes but not
+# from the client; so does one that begins then. Once the cut is healed the node has slots again.
+source "$(dirname "$0")/../lib/cluster.sh"
+source "$(dirname "$0")/../lib/network.sh"
+need_redis_py
+own_world "$@"
+SHARDS=2
+cluster_init "$@"
+network_begin
+cluster_start
+cluster_wait_spread
+
+# When it is told to, it reads 30 keys, which takes their leaders, and says how many nodes it knows. An error ends it.
+coproc CLIENT {
+    exec "$PYTHON" -uc '
+import sys
+from redis.cluster import ClusterNode, RedisCluster
+
+def connect():
+    return RedisCluster(startup_nodes=[ClusterNode(*at.split(":")) for at in sys.argv[1].split(",")])
+
+client = connect()
+for line in sys.stdin:
+    client = connect() if line == "new\n" else client
+    for i in range(30):
+        client.get(f"k{i}")
+    print(len(client.get_primaries()))
+' "$ENDPOINTS" 2>"$DIR/python.out"
+}
+OTHERS+=("$!")
+
+reads_all_at() { # old|new NODES
+    local said
+    echo "$1" >&"${CLIENT[1]}"
+    read -r -t 60 said <&"${CLIENT[0]}" || fail "the $1 client: $(tail -n 1 "$DIR/python.out")"
+    [[ $said == "$2" ]] || fail "the $1 client knows $said nodes"
+}
+reaches() { (($(curl -fsS -m 5 "http://$(http_of "$1")/metrics" | grep -c '^dkv_peer_up.* 1$') == $2)); } # NAME OTHERS
+all_reach() { reaches n1 "$1" && reaches n2 "$2" && reaches n3 "$2"; }                                    # BY-N1 BY-OTHERS
+is_served() { quiet ctl_but n1 -t 1s put "$1" 1; }                                                        # KEY
+
+reads_all_at old 3
+say "n1 is cut off"
+network_part n1
+wait_until 20 "all nodes to notice" all_reach 0 1
+for key in "${KEY_OF[@]}"; do
+    wait_until 20 "a leader of $key among the others" is_served "$key"
+done
+reads_all_at old 2
+reads_all_at new 2
+
+say "and back"
+network_heal
+wait_until 30 "all nodes to notice" all_reach 2 2
+cluster_wait_spread
+reads_all_at new 3
