@@ -128,9 +128,9 @@ START_TEST(no_more_waits_for_a_slow_disk_than_was_asked_for)
 }
 END_TEST
 
-static void await_giving_up(const struct fetch *f)
+static void await_giving_up(const struct fetch *f, uint64_t ms)
 {
-    for (uint64_t end_ms = world->now_ms + 200; f->state != FETCH_UNDOING;) {
+    for (uint64_t end_ms = world->now_ms + ms; f->state != FETCH_UNDOING;) {
         ck_assert(world_step(world, end_ms));
     }
 }
@@ -143,7 +143,7 @@ START_TEST(bad_news_during_a_write_ends_the_fetch_behind_it)
     p.found = _i == 1;
     p.bytes++;
     fetch_piece(snapshots_at(far), leader, &p, world->now_ms);
-    await_giving_up(f);
+    await_giving_up(f, 200);
     ck_assert_uint_eq(snapshots_at(far)->stats.bad, (uint64_t)_i);
     await_install(SNAPSHOT_FETCH_STALL_MS / 2);
 }
@@ -157,7 +157,49 @@ START_TEST(a_later_leader_need_not_wait_for_a_moment_without_a_write)
     m.term++;
     m.snapshot.last_index++;
     fetch_offered(snapshots_at(far), f->replica, near, &m, world->now_ms);
-    await_giving_up(f);
+    await_giving_up(f, 200);
+}
+END_TEST
+
+/* Of a fetch that is being given up: nobody is blamed, what it has written goes, and the node catches up. */
+static void expect_no_harm(void)
+{
+    const struct snapshots_stats *stats = &snapshots_at(far)->stats;
+    ck_assert_uint_eq(stats->installed + stats->bad + stats->failed, 0);
+    pass_ms(world, SNAPSHOT_FETCH_STALL_MS);
+    ck_assert_uint_eq(replica_status(world_replica(world, far, SHARD))->applied,
+                      replica_status(world_replica(world, near, SHARD))->applied);
+    ck_assert_uint_eq(world_disk_usage(world->hosts[far].files).files, 2); /* the map, one snapshot */
+}
+
+START_TEST(a_fetch_to_which_nothing_comes_is_given_up)
+{
+    const struct fetch *f = fetching(2);
+    cut_off(world, far, true);
+    pass_ms(world, SNAPSHOT_FETCH_STALL_MS - 1000);
+    ck_assert_int_eq(f->state, FETCH_ASKING);
+    await_giving_up(f, 1000 + 2 * SNAPSHOT_FETCH_RETRY_MS);
+    cut_off(world, far, false);
+    expect_no_harm();
+}
+END_TEST
+
+/* While its last piece is written, or while it is read back. The new leader has another file. */
+START_TEST(a_whole_file_is_dropped_if_the_term_of_its_offer_ends)
+{
+    const struct fetch *f = fetching(0);
+    for (uint64_t end_ms = world->now_ms + SNAPSHOT_FETCH_STALL_MS;
+         f->state != (_i == 0 ? FETCH_WRITING : FETCH_LOADING) || f->pipeline.received < f->words.bytes ||
+         f->arrived.len > 0;) {
+        ck_assert(world_step(world, end_ms));
+    }
+    world->hosts[far].jobs_ms = world->now_ms + 1000;
+    ck_assert_int_eq(node_transfer(world->hosts[leader].node, SHARD, near), DKV_OK);
+    pass_ms(world, 900);
+    ck_assert_uint_gt(replica_status(f->replica)->term, f->term);
+    await_giving_up(f, 200);
+    ck_assert_int_eq(f->published, _i);
+    expect_no_harm();
 }
 END_TEST
 
@@ -527,6 +569,8 @@ Suite *fetch_suite(void)
     tcase_add_test(t, no_more_waits_for_a_slow_disk_than_was_asked_for);
     tcase_add_loop_test(t, bad_news_during_a_write_ends_the_fetch_behind_it, 0, 2);
     tcase_add_test(t, a_later_leader_need_not_wait_for_a_moment_without_a_write);
+    tcase_add_test(t, a_fetch_to_which_nothing_comes_is_given_up);
+    tcase_add_loop_test(t, a_whole_file_is_dropped_if_the_term_of_its_offer_ends, 0, 2);
     tcase_add_test(t, a_file_that_has_come_whole_may_be_gone_there);
     tcase_add_test(t, a_node_that_tells_no_numbers_is_asked_anew_for_each_piece);
     tcase_add_test(t, a_question_is_sent_what_its_number_was_not_sent_yet);
