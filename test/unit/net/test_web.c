@@ -11,8 +11,9 @@
 
 Suite *web_suite(void);
 
-#define HOST     "Host: x\r\n"
-#define BODY_MAX 100u
+#define HOST       "Host: x\r\n"
+#define LAST_CHUNK "\r\n0\r\n\r\n"
+#define BODY_MAX   100u
 
 /* One connection, and what its owner shall do. */
 static struct {
@@ -198,7 +199,8 @@ static void on_turn(void *ctx)
     net_web_turn(t.web);
     uint64_t at = t.pending != NULL ? net_now_ms(t.net) + 1 : net_web_deadline(t.web);
     net_timer_set(t.timer, t.closing ? UINT64_MAX : at);
-    bool answered = !t.deaf && count("HTTP/1.1 ") >= t.answers && net_web_is_idle(t.web);
+    const char *answer = t.pieces ? LAST_CHUNK : "HTTP/1.1 "; /* pieces may come turns after the head */
+    bool answered = !t.deaf && count(answer) >= t.answers && net_web_is_idle(t.web);
     bool cut_off = t.deaf && t.heads > 0 && t.web->conn_count == 0;
     bool over = t.connected && (t.client == NULL || answered || cut_off);
     if (over && !t.closing && (!t.leave || t.gone)) {
@@ -381,7 +383,7 @@ START_TEST(pieces_leave_one_after_the_other)
 {
     t.pieces = true;
     run(get, sizeof get - 1, 1);
-    ck_assert_msg(heard("piece 1;") && heard("piece 2;") && heard("piece 3;") && heard("\r\n0\r\n\r\n"), "%s",
+    ck_assert_msg(heard("piece 1;") && heard("piece 2;") && heard("piece 3;") && heard(LAST_CHUNK), "%s",
                   buf_text(&t.heard));
     ck_assert(!t.gone);
     ck_assert_uint_eq(t.stall_ms, CONN_WRITE_STALL_MS);
