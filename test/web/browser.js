@@ -1,6 +1,7 @@
 /* browser.js CHROMIUM URL [DIRECTORY] - open the pages of a node and use them as a person would: look at the cluster,
- * go on to /docs, put a key with "Try it out" and get it again, and find the description of that in /redoc. Nothing may
- * go to another host, and the console has to stay empty. Pictures of the pages go to the directory, if one is named. */
+ * whose third node is frozen, go on to /docs, put a key with "Try it out" and get it again, and find the description of that
+ * in /redoc. Nothing may go to another host, and the console has to stay empty. Pictures of the pages go to the directory,
+ * if one is named. */
 'use strict';
 const { chromium } = require('playwright-core');
 
@@ -56,6 +57,8 @@ async function tryOut(page, id, fields, body) {
 async function useDocs(page) {
   await page.goto(`${base}/`);
   await page.locator('#shards td').first().waitFor();
+  const states = await page.locator('#nodes td:nth-child(2)').allInnerTexts();
+  expect(states.join() === 'up,up,silent', `the nodes are shown as ${states}`);
   await picture(page, 'ui');
   await page.locator('a[href=docs]').click();
   await page.locator('.title', { hasText: 'dkv' }).waitFor();
