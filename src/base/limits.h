@@ -200,6 +200,7 @@ _Static_assert(LINK_APPENDS_BYTES + FRAME_BYTES_MAX <= LINK_QUEUE_BYTES_MAX / 2,
 _Static_assert(BATCH_BYTES_MAX < SEGMENT_BYTES, "a batch does not fit a segment");
 _Static_assert(GROUP_INFLIGHT_BYTES + 64u * GROUP_INFLIGHT_ENTRIES < BATCH_BYTES_MAX,
                "what is not committed does not fit a batch");
+_Static_assert(FRAME_BYTES_MAX <= GROUP_INFLIGHT_BYTES, "the longest entry could never be proposed");
 _Static_assert(SNAPSHOT_PIECE_BYTES + 65536u <= FRAME_BYTES_MAX,
                "a piece of a snapshot does not fit a frame");
 _Static_assert(FRAME_BYTES_MAX < BATCH_BYTES_MAX, "a frame's entries do not fit a batch");
