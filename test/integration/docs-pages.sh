@@ -22,11 +22,8 @@ expect 0 "$NODE_PATH/.bin/validate-api" "$DIR/openapi.json"
 say "and true"
 expect 0 node "$web/api.js" "$url" "$root/src/front/http_routes.c"
 
-say "in a browser / shows the nodes, of which one is frozen, and Swagger UI and ReDoc work"
-node_signal STOP n3
-wait_until 20 "n2 to miss n3" grep -q 'event=silent node=n3 silent=1' "$DIR/n2.log"
-wait_until 20 "n2 to be well without it" quiet curl -fsS -m 5 "$url/health"
-expect 0 env TMPDIR="$DIR" node "$web/browser.js" "$(command -v chromium)" "$url" "${PICTURES:-}"
+say "Swagger UI and ReDoc work in a browser"
+expect 0 env TMPDIR="$DIR" node "$web/browser.js" "$(command -v chromium)" "$url" "${PIDS[n3]}" "${PICTURES:-}"
 
 say "without a quorum, too, it answers as described"
 node_kill n1

@@ -1,11 +1,11 @@
-/* browser.js CHROMIUM URL [DIRECTORY] - open the pages of a node and use them as a person would: look at the cluster,
- * whose third node is frozen, go on to /docs, put a key with "Try it out" and get it again, and find the description of that
- * in /redoc. Nothing may go to another host, and the console has to stay empty. Pictures of the pages go to the directory,
- * if one is named. */
+/* browser.js CHROMIUM URL PID [DIRECTORY] - open the pages of a node and use them as a person would: look at the cluster,
+ * go on to /docs, put a key with "Try it out" and get it again, and find the description of that in /redoc. Nothing may
+ * go to another host, and the console has to stay empty. Pictures of the pages go to the directory, if one is named.
+ * PID is of another node, which is frozen at the end. */
 'use strict';
 const { chromium } = require('playwright-core');
 
-const [, , executablePath, base, directory] = process.argv;
+const [, , executablePath, base, other, directory] = process.argv;
 const complaints = [];
 
 function expect(holds, words) {
@@ -57,8 +57,6 @@ async function tryOut(page, id, fields, body) {
 async function useDocs(page) {
   await page.goto(`${base}/`);
   await page.locator('#shards td').first().waitFor();
-  const states = await page.locator('#nodes td:nth-child(2)').allInnerTexts();
-  expect(states.join() === 'up,up,silent', `the nodes are shown as ${states}`);
   await picture(page, 'ui');
   await page.locator('a[href=docs]').click();
   await page.locator('.title', { hasText: 'dkv' }).waitFor();
@@ -92,13 +90,23 @@ async function useRedoc(page) {
   await picture(page, 'redoc');
 }
 
+/* Its console is not watched: /health is 503 while the shards of that node get new leaders. */
+async function useSilent(page) {
+  await page.goto(`${base}/`);
+  await page.locator('#nodes td', { hasText: /^up$/ }).nth(2).waitFor();
+  process.kill(Number(other), 'SIGSTOP');
+  await page.locator('#nodes td.bad', { hasText: 'silent' }).waitFor();
+}
+
 (async () => {
   const browser = await chromium.launch({ executablePath });
   try {
-    for (const use of [useDocs, useRedoc, useFrozen]) {
+    for (const use of [useDocs, useRedoc, useFrozen, useSilent]) {
       const page = await browser.newPage({ viewport: { width: 1280, height: 1000 } });
       page.setDefaultTimeout(60000);
-      watch(page);
+      if (use !== useSilent) {
+        watch(page);
+      }
       await use(page);
       await page.close();
     }
