@@ -58,7 +58,7 @@ awk 'BEGIN {
     printf line, 1, "get", n, 0, 2 * n + 2
     for (i = 1; i <= n; i++) printf line, 2, "put", i, 2 * i, 2 * i + 1
 }' >"$DIR/long.jsonl"
-peak_kib=$(ASAN_OPTIONS=quarantine_size_mb=1 /usr/bin/python3 -c 'import resource, subprocess, sys
+peak_kib=$(ASAN_OPTIONS=quarantine_size_mb=1 "$PYTHON" -c 'import resource, subprocess, sys
 subprocess.run(sys.argv[1:], check=True, stdout=subprocess.DEVNULL)
 print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)' "$BIN/dkvctl" check "$DIR/long.jsonl")
 ((peak_kib < 300 * 1024)) || fail "one slow operation took $peak_kib KiB"

@@ -169,7 +169,7 @@ say "a holder that was killed was succeeded after $TOOK ms"
 expect 0 ctl --request-id "$mine:9" lock "$lock" -- true # it had given up
 
 # An answer that comes late is confirmed; but a confirmation that outlasts the lease proves nothing either.
-/usr/bin/python3 - "$(client_port n1)" "$DIR/slow" <<'EOF' &
+"$PYTHON" - "$(client_port n1)" "$DIR/slow" <<'EOF' &
 import socket, sys, time
 door = socket.create_server(("127.0.0.1", 0))
 with open(sys.argv[2], "w") as told:

@@ -76,7 +76,7 @@ say "a client that takes its answers slowly holds nobody up for long"
 node_start "$victim"
 wait_until 20 "$victim to serve again" serves_itself "$victim" "${KEY_OF[1]}"
 head -c 1000000 /dev/zero | expect_out OK ctl put large
-/usr/bin/python3 - "$(client_of "$victim")" "$DIR/reads" <<'EOF' &
+"$PYTHON" - "$(client_of "$victim")" "$DIR/reads" <<'EOF' &
 import socket, sys, time
 c = socket.socket()
 c.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16384)
