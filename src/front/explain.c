@@ -112,17 +112,8 @@ void explain_missing(struct node *n, const struct map_shard *of, struct buf *out
     buf_put_text(out, before[0] == ',' ? ")" : "");
 }
 
-bool explain_minority(struct node *n, struct buf *why)
+void explain_few(struct node *n, struct buf *out)
 {
-    uint32_t all = node_map(n)->node_count;
-    uint32_t up = 0;
-    for (uint32_t id = 1; id <= all; id++) {
-        up += node_is_reachable(n, id);
-    }
-    bool is_minority = up <= all / 2;
-    if (is_minority && why != NULL) {
-        buf_printf(why, "only %u of %u nodes can be reached", up, all);
-        explain_missing(n, NULL, why);
-    }
-    return is_minority;
+    buf_printf(out, "only %u of %u nodes can be reached", node_count_reachable(n), node_map(n)->node_count);
+    explain_missing(n, NULL, out);
 }

@@ -16,8 +16,7 @@ const char *explain_refusal(dkv_err err);
  * all. Nothing when all are there. */
 void explain_missing(struct node *n, const struct map_shard *of, struct buf *out);
 
-/* Is this node without a majority of all nodes, itself counted? Then why, unless it is NULL, gets "only 1 of
- * 3 nodes can be reached (missing: n2, n3)". */
-bool explain_minority(struct node *n, struct buf *why);
+/* "only 1 of 3 nodes can be reached (missing: n2, n3)" */
+void explain_few(struct node *n, struct buf *out);
 
 #endif

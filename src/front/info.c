@@ -148,7 +148,10 @@ static void info_filled(const struct router *r, struct buf *reason)
 
 static void info_quorum(const struct router *r, struct buf *reason)
 {
-    (void)explain_minority(router_node(r), reason);
+    struct node *n = router_node(r);
+    if (node_count_reachable(n) <= node_map(n)->node_count / 2) {
+        explain_few(n, reason);
+    }
 }
 
 static void info_leaders(const struct router *r, struct buf *reason)

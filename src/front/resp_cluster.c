@@ -4,8 +4,9 @@
  * that can be reached, as doors to go in by and nothing else: such a client spreads its requests, and when a
  * node is gone and it asks anew, the others share its slots.
  *
- * A node that reaches no majority shares nothing out. It may be the one that is cut off, and a client that
- * took its word would send it everything, and forget the others. Refused, a client asks the next node. */
+ * A node that reaches less than half of the nodes shares nothing out. It may be the one that is cut off, and
+ * a client that took its word would send it everything, and forget the others. Refused, a client asks the
+ * next node. With half of them it answers: no other node can reach more, and some shards may be served. */
 #include "front/explain.h"
 #include "front/resp_internal.h"
 
@@ -69,16 +70,17 @@ static struct node *cluster_node(const struct resp_call *call)
 /* As entrances_find(), for a client that asks the way. False: it was refused. */
 static bool entrances_offer(struct resp_call *call, struct entrances *out)
 {
-    struct buf why = {0};
-    bool is_refused = explain_minority(cluster_node(call), &why);
-    if (is_refused) {
-        buf_put_text(&why, ": CLUSTERDOWN here, ask another"); /* redis-py 4 seeks the word in the text */
-        resp_put_error(&call->out, "CLUSTERDOWN", buf_slice(&why));
-    } else {
-        entrances_find(cluster_node(call), out);
+    struct node *n = cluster_node(call);
+    if (2 * node_count_reachable(n) >= node_map(n)->node_count) {
+        entrances_find(n, out);
+        return true;
     }
+    struct buf why = {0};
+    explain_few(n, &why);
+    buf_put_text(&why, ": CLUSTERDOWN here, ask another"); /* redis-py 4 seeks the word in the text */
+    resp_put_error(&call->out, "CLUSTERDOWN", buf_slice(&why));
     buf_fini(&why);
-    return !is_refused;
+    return false;
 }
 
 /* ---- answers ------------------------------------------------------------------------------------------ */
@@ -191,8 +193,8 @@ static void cluster_info(struct resp_call *call)
         "cluster_state:%s\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\ncluster_slots_pfail:0\r\n"
         "cluster_slots_fail:0\r\ncluster_known_nodes:%u\r\ncluster_size:%u\r\ncluster_current_epoch:%" PRIu64
         "\r\ncluster_my_epoch:%" PRIu64 "\r\n",
-        explain_minority(n, NULL) ? "fail" : "ok", SLOTS, SLOTS, map->node_count, entrances.n, map->epoch,
-        map->epoch);
+        entrances.n > map->node_count / 2 ? "ok" : "fail", SLOTS, SLOTS, map->node_count, entrances.n,
+        map->epoch, map->epoch);
     resp_put_verbatim(&call->out, buf_slice(&text));
     buf_fini(&text);
 }

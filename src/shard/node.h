@@ -275,6 +275,9 @@ bool node_is_up(const struct node *n, uint32_t node);
  * elections and requests give a frozen node up sooner, by their own timeouts. */
 bool node_is_reachable(const struct node *n, uint32_t node);
 
+/* Of how many nodes of the map that holds, this one among them. */
+uint32_t node_count_reachable(const struct node *n);
+
 /* Pass a request on (see forward_send) and answer one that was passed on to us. DKV_UNAVAILABLE also while
  * this node or the other one does not vote yet. */
 dkv_err node_forward(struct node *n, struct forward *f) MUST_CHECK;

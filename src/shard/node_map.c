@@ -36,6 +36,15 @@ bool node_is_reachable(const struct node *n, uint32_t node)
     return node == n->config.self || (peers_up(n->peers, node) && !peers_is_silent(n->peers, node));
 }
 
+uint32_t node_count_reachable(const struct node *n)
+{
+    uint32_t count = 0;
+    for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
+        count += node_is_reachable(n, id);
+    }
+    return count;
+}
+
 /* Does this node act upon the very map that its replica of group 0 holds? */
 static bool node_map_is_decided(struct node *n)
 {

@@ -20,7 +20,6 @@ from redis.cluster import ClusterNode, RedisCluster
 def connect():
     return RedisCluster(startup_nodes=[ClusterNode(*at.split(":")) for at in sys.argv[1].split(",")])
 
-client = connect()
 for line in sys.stdin:
     client = connect() if line == "new\n" else client
     for i in range(30):
@@ -29,29 +28,28 @@ for line in sys.stdin:
 ' "$ENDPOINTS" 2>"$DIR/python.out"
 }
 OTHERS+=("$!")
+exec {says}<&"${CLIENT[0]}" {hears}>&"${CLIENT[1]}" # bash closes its own when the client ends
 
 reads_all_at() { # old|new NODES
     local said
-    echo "$1" >&"${CLIENT[1]}"
-    read -r -t 60 said <&"${CLIENT[0]}" || fail "the $1 client: $(tail -n 1 "$DIR/python.out")"
+    echo "$1" >&"$hears"
+    read -r -t 60 said <&"$says" || fail "the $1 client: $(tail -n 1 "$DIR/python.out")"
     [[ $said == "$2" ]] || fail "the $1 client knows $said nodes"
 }
-reaches() { (($(curl -fsS -m 5 "http://$(http_of "$1")/metrics" | grep -c '^dkv_peer_up.* 1$') == $2)); } # NAME OTHERS
-all_reach() { reaches n1 "$1" && reaches n2 "$2" && reaches n3 "$2"; }                                    # BY-N1 BY-OTHERS
-is_served() { quiet ctl_but n1 -t 1s put "$1" 1; }                                                        # KEY
 
-reads_all_at old 3
+links_of() { curl -fsS -m 5 "http://$(http_of "$1")/metrics" | sed -n 's/^dkv_peer_up.* //p' | tr -d '\n'; } # NAME
+links_are() { [[ "$(links_of n1) $(links_of n2) $(links_of n3)" == "$1" ]]; } # 1 or 0 for each peer of each node
+
+reads_all_at new 3
 say "n1 is cut off"
 network_part n1
-wait_until 20 "all nodes to notice" all_reach 0 1
-for key in "${KEY_OF[@]}"; do
-    wait_until 20 "a leader of $key among the others" is_served "$key"
-done
+wait_until 20 "all nodes to notice" links_are '00 01 01'
+ENDPOINTS=$(endpoints_but n1) wait_until 20 "leaders among the others" every_shard_takes_writes
 reads_all_at old 2
 reads_all_at new 2
 
 say "and back"
 network_heal
-wait_until 30 "all nodes to notice" all_reach 2 2
+wait_until 30 "all nodes to notice" links_are '11 11 11'
 cluster_wait_spread
 reads_all_at new 3

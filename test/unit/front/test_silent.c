@@ -9,12 +9,17 @@
 static struct hall hall;
 static struct guest guest;
 
+static void begin(uint32_t nodes)
+{
+    hall_open(&hall, running(nodes, 1), 2);
+    guest_call(&guest, &hall);
+    hall_pass(&hall, NOTICED_MS);
+}
+
 /* Node 1 leads, so nodes 2 and 3 have nothing to say to each other. */
 static void setup(void)
 {
-    hall_open(&hall, running(3, 1), 2);
-    guest_call(&guest, &hall);
-    hall_pass(&hall, NOTICED_MS);
+    begin(3);
 }
 
 static void teardown(void)
@@ -53,7 +58,7 @@ START_TEST(it_does_not_count_for_a_majority_and_is_named)
 END_TEST
 
 /* It cannot tell whether the others are frozen, or it is cut off from them. */
-START_TEST(a_node_that_hears_no_majority_shares_no_slots_out)
+START_TEST(a_node_that_hears_less_than_half_shares_no_slots_out)
 {
     static const char *const questions[] = {"CLUSTER SLOTS", "CLUSTER SHARDS", "CLUSTER NODES"};
     world_sleep(hall.world, 1, FROZEN_MS);
@@ -64,6 +69,17 @@ START_TEST(a_node_that_hears_no_majority_shares_no_slots_out)
         "-CLUSTERDOWN only 1 of 3 nodes can be reached (missing: n1, n3): CLUSTERDOWN here, ask another");
     hall_pass(&hall, FROZEN_MS);
     expect_in(guest_ask(&guest, questions[_i]), "16383");
+}
+END_TEST
+
+START_TEST(half_of_the_nodes_share_all_slots)
+{
+    teardown();
+    begin(4);
+    world_sleep(hall.world, 1, FROZEN_MS);
+    world_sleep(hall.world, 3, FROZEN_MS);
+    hall_pass(&hall, NOTICED_MS);
+    expect_in(guest_ask(&guest, "CLUSTER SLOTS"), "*3 :8192 :16383 ");
 }
 END_TEST
 
@@ -86,7 +102,8 @@ Suite *silent_suite(void)
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, its_slots_go_to_the_others_and_come_back);
     tcase_add_test(t, it_does_not_count_for_a_majority_and_is_named);
-    tcase_add_loop_test(t, a_node_that_hears_no_majority_shares_no_slots_out, 0, 3);
+    tcase_add_loop_test(t, a_node_that_hears_less_than_half_shares_no_slots_out, 0, 3);
+    tcase_add_test(t, half_of_the_nodes_share_all_slots);
     tcase_add_test(t, it_is_not_given_up_while_its_link_stands);
     suite_add_tcase(s, t);
     return s;
