@@ -242,11 +242,13 @@ void info_health(struct router_call *call)
     struct buf body = {0};
     struct info_check check = {0};
     info_first_failure(call->router, &check);
-    pack_put_map(&body, 5);
+    pack_put_map(&body, 6);
     pack_put_str(&body, "disk");
     pack_put_str(&body, disk_health_name(node_disk_health(n)));
     pack_put_str(&body, "held_up");
     pack_put_bool(&body, node_disk_is_held_up(n));
+    pack_put_str(&body, "reaches");
+    pack_put_u64(&body, node_reachable(n));
     pack_put_str(&body, "ok");
     pack_put_bool(&body, check.reason.len == 0);
     pack_put_str(&body, "reason");

@@ -154,7 +154,7 @@ struct reply {
  *   MEMBERS    {"epoch": n, "feature_level": n, "members": [{...}]}
  *   HELLO      {"cluster": n, "node": str, "version": str, "endpoints": [str...], "now": ms, "exactly_once":
  *              bool}   now: by the node's clock, for until; exactly_once: whether until and id count
- *   HEALTH     {"ok": bool, "reason": str, "node": str, "disk": str}   disk: well, full or slow
+ *   HEALTH     {"ok": bool, "reason": str, "node": str, "disk": str, "held_up": bool, "reaches": n}
  *   SNAPSHOT BALANCE   {"nodes": [str...], "of": n}   those that took it, of so many
  *   RING       the encoded map
  *   WATCH      {"events": [[kind, key, value, id, version, shard, ordinal]...]}   in order for each shard

@@ -25,11 +25,11 @@ void balance_role(struct node *n, struct seat *seat)
 }
 
 /* Would the shard be led well from here? */
-static bool balance_is_fit(const struct seat *seat)
+static bool balance_is_fit(struct node *n, const struct seat *seat, uint64_t now_ms)
 {
     const struct group_status *s = replica_status(seat->replica);
     return s->applied == s->commit && s->applied >= seat->owed && !replica_in_doubt(seat->replica) &&
-           replica_votes(seat->replica);
+           replica_votes(seat->replica) && room_reaches_as_far(n, seat, now_ms);
 }
 
 static void balance_on_answer(struct forward *f, const struct reply *reply)
@@ -82,7 +82,8 @@ void balance_turn(struct node *n, uint64_t now_ms)
     }
     for (uint32_t i = 0; i < n->seat_count && asked < BALANCE_BURST; i++) {
         struct seat *seat = &n->seats[i];
-        if (balance_is_due(&seat->claim, now_ms) && seat->replica != NULL && balance_is_fit(seat)) {
+        if (balance_is_due(&seat->claim, now_ms) && seat->replica != NULL &&
+            balance_is_fit(n, seat, now_ms)) {
             balance_ask(n, seat, now_ms);
             asked++;
         }

@@ -3,9 +3,10 @@
  * The first replica of a shard in the map is meant to lead it; the first map puts as many first replicas on
  * one node as on another. A node that sees another one lead a shard meant for itself asks that one to hand it
  * over, as soon as it would lead it well: it has seen a leader there for BALANCE_SETTLE_MS, its disk has been
- * well for as long (shard/node_disk.h), and its replica votes, is not in doubt, and has applied all that it
- * knows to be committed. So leaders spread after a start, and come back after a restart, a pause or a full
- * disk, whoever led meanwhile. A node that keeps losing them asks later each time.
+ * well for as long (shard/node_disk.h), it reaches as many voters as that leader (shard/room.h), and its
+ * replica votes, is not in doubt, and has applied all that it knows to be committed. So leaders spread after
+ * a start, and come back after a restart, a pause or a full disk, whoever led meanwhile. A node that keeps
+ * losing them asks later each time.
  *
  * What it gave away by node_transfer(), at an operator's word or because it cannot read its snapshots, the
  * node does not ask for, until it is started anew, leads that shard again for another reason, or leaders are

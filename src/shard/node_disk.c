@@ -26,12 +26,18 @@ struct disk_report {
     bool is_given; /* else there was no answer, or it makes no sense */
     enum disk_health health;
     bool is_held_up;
+    uint64_t reaches;
 };
 
-/* Of an older version that says nothing of its disk: it is well. */
-static struct disk_report disk_read_report(const struct reply *reply)
+static bool disk_stores(enum disk_health health, bool is_held_up)
 {
-    struct disk_report report = {.health = DISK_WELL};
+    return health != DISK_FULL && !is_held_up;
+}
+
+/* Of an older version that says nothing of its disk: it is well, and reaches whom this node does. */
+static struct disk_report disk_read_report(const struct node *n, const struct reply *reply)
+{
+    struct disk_report report = {.health = DISK_WELL, .reaches = node_reachable(n)};
     struct pack_doc *doc = reply->err == DKV_OK ? pack_doc_new() : NULL;
     const struct pack_value *root = NULL;
     struct slice word;
@@ -41,6 +47,7 @@ static struct disk_report disk_read_report(const struct reply *reply)
             report.health = DISK_SLOW; /* a complaint of a newer version: not well, not known to be full */
         }
         (void)pack_get_bool(pack_find(root, "held_up"), &report.is_held_up);
+        (void)pack_get_u64(pack_find(root, "reaches"), &report.reaches);
     }
     pack_doc_free(doc);
     return report;
@@ -49,10 +56,11 @@ static struct disk_report disk_read_report(const struct reply *reply)
 static void disk_on_health(struct forward *f, const struct reply *reply)
 {
     struct disk_peer *p = CONTAINER(f, struct disk_peer, ask);
-    struct disk_report report = disk_read_report(reply);
+    struct disk_report report = disk_read_report(p->node, reply);
     p->asked = false;
     p->well = report.is_given && report.health == DISK_WELL;
-    p->stores = report.is_given && report.health != DISK_FULL && !report.is_held_up;
+    p->stores = report.is_given && disk_stores(report.health, report.is_held_up);
+    p->reaches = report.reaches;
     p->heard_ms = node_now(p->node);
     if (report.is_given) {
         p->node->health.full_peers -= p->full;
@@ -125,14 +133,35 @@ struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uin
     struct disk_voters out = {.all = group_voters(replica_group(seat->replica), ids)};
     for (size_t i = 0; i < out.all; i++) {
         const struct map_replica *r = map_replica(map_shard(node_map(n), seat->shard), ids[i]);
-        if (r != NULL && r->node != n->config.self) {
+        if (r == NULL) {
+            continue;
+        }
+        uint64_t one = nodeset_of(r->node);
+        out.hopeful |= node_is_reachable(n, r->node) ? 0 : one;
+        if (r->node == n->config.self) {
+            out.storing |= disk_stores(n->health.health, node_disk_is_held_up(n)) ? one : 0;
+        } else {
             bool well = node_disk_is_well_at(n, r->node, now_ms);
-            out.well += well;
-            out.storing += disk_stores_at(n, r->node, now_ms);
-            out.ill += !well && disk_has_heard(n, r->node, now_ms);
+            out.well |= well ? one : 0;
+            out.ill |= !well && disk_has_heard(n, r->node, now_ms) ? one : 0;
+            out.storing |= disk_stores_at(n, r->node, now_ms) ? one : 0;
         }
     }
+    out.hopeful |= out.storing;
+    out.reach = nodeset_count(out.hopeful & node_reachable(n));
     return out;
+}
+
+uint64_t node_disk_reaching(const struct node *n, const struct disk_voters *voters, size_t least)
+{
+    uint64_t those = 0;
+    for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
+        if (id != n->config.self && nodeset_has(voters->storing, id) &&
+            nodeset_count(voters->hopeful & n->health.peers[id].reaches) >= least) {
+            those |= nodeset_of(id);
+        }
+    }
+    return those;
 }
 
 bool node_disk_is_full_at(const struct node *n, uint32_t id)
@@ -336,21 +365,14 @@ void node_explain_disk(const struct node *n, struct buf *out)
 
 /* ---- handing over ------------------------------------------------------------------------------------- */
 
-/* A voter that is close behind, and whose disk is well, or else stores at least; 0: none. Not the first that
- * would do for every shard: they spread. */
-static uint64_t disk_find_heir(struct node *n, const struct seat *seat, bool must_be_well, uint64_t now_ms)
+/* A replica at one of these nodes that is close behind; 0: none. Not the first that would do for every shard:
+ * they spread. */
+static uint64_t disk_find_heir(const struct node *n, const struct seat *seat, uint64_t heirs)
 {
     const struct map_shard *shard = map_shard(node_map(n), seat->shard);
-    struct members members = {.n = 0};
-    uint64_t index = 0;
-    if (!group_members(replica_group(seat->replica), &members, &index)) {
-        return 0;
-    }
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct map_replica *r = &shard->replicas[(i + seat->shard) % shard->replica_count];
-        const struct member *m = members_find(&members, r->id);
-        if (m != NULL && m->role == MEMBER_VOTER && r->node != n->config.self &&
-            (must_be_well ? node_disk_is_well_at(n, r->node, now_ms) : disk_stores_at(n, r->node, now_ms)) &&
+        if (r->node != n->config.self && nodeset_has(heirs, r->node) &&
             balance_is_close(seat->replica, r->id, RECONCILE_CLOSE)) {
             return r->id;
         }
@@ -358,32 +380,44 @@ static uint64_t disk_find_heir(struct node *n, const struct seat *seat, bool mus
     return 0;
 }
 
-/* The replica to hand this leadership to; 0: none. A slow disk keeps it unless a majority of the voters are
- * well: else every write waits for a slow one whoever leads, and so does the election of another leader. But
- * slow ones are better than one that is full, or that hangs if they can elect without it. */
-static uint64_t disk_heir(struct node *n, const struct seat *seat, uint64_t now_ms)
+bool node_disk_leave(struct node *n, struct seat *seat, uint64_t heirs, const char *why)
 {
-    struct disk_voters voters = node_disk_voters(n, seat, now_ms);
-    bool hangs = node_disk_waited_ms(n) >= DISK_HANG_TIMEOUTS * n->config.election_ms;
-    bool must_leave = n->health.health == DISK_FULL || (hangs && voters.storing > voters.all / 2);
-    uint64_t heir = must_leave || voters.well > voters.all / 2 ? disk_find_heir(n, seat, true, now_ms) : 0;
-    return heir == 0 && must_leave ? disk_find_heir(n, seat, false, now_ms) : heir;
+    uint64_t now_ms = node_now(n);
+    bool may = !replica_status(seat->replica)->transferring && now_ms >= seat->leave_not_before;
+    uint64_t heir = may ? disk_find_heir(n, seat, heirs) : 0;
+    if (heir == 0) {
+        return false;
+    }
+    dkv_err err = replica_transfer(seat->replica, now_ms, heir);
+    seat->leave_not_before = now_ms + DISK_PAUSE_MS;
+    log_info("event=leader_leaves shard=%u to=%llu reason=\"%s\" err=\"%s\"", seat->shard,
+             (unsigned long long)heir, why, err_text(err));
+    return true;
 }
 
-static void disk_hand_over(struct node *n, uint64_t now_ms)
+/* A slow disk keeps a leadership unless a majority of the voters are well: else every write waits for a slow
+ * one whoever leads, and so does the election of another leader. But slow ones are better than one that is
+ * full, or that hangs if they can elect without it. */
+static void disk_hand_over(struct node *n, struct seat *seat, uint64_t now_ms)
+{
+    struct disk_voters voters = node_disk_voters(n, seat, now_ms);
+    bool is_full = n->health.health == DISK_FULL;
+    bool hangs = node_disk_waited_ms(n) >= DISK_HANG_TIMEOUTS * n->config.election_ms;
+    bool must_leave = is_full || (hangs && nodeset_count(voters.storing) > voters.all / 2);
+    bool may_leave = must_leave || nodeset_count(voters.well) > voters.all / 2;
+    const char *why = is_full ? "its disk is full" : "its disk is slow";
+    uint64_t best = voters.well & node_disk_reaching(n, &voters, voters.reach);
+    if (may_leave && !node_disk_leave(n, seat, best, why) && must_leave) {
+        node_disk_leave(n, seat, voters.storing, why);
+    }
+}
+
+static void disk_hand_all_over(struct node *n, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < n->seat_count; i++) {
         struct seat *seat = &n->seats[i];
-        const struct group_status *s = seat->replica == NULL ? NULL : replica_status(seat->replica);
-        if (s == NULL || s->role != ROLE_LEADER || s->transferring || now_ms < seat->leave_not_before) {
-            continue;
-        }
-        uint64_t heir = disk_heir(n, seat, now_ms);
-        if (heir != 0) {
-            dkv_err err = replica_transfer(seat->replica, now_ms, heir);
-            seat->leave_not_before = now_ms + DISK_PAUSE_MS;
-            log_info("event=leader_leaves_disk shard=%u to=%llu err=\"%s\"", seat->shard,
-                     (unsigned long long)heir, err_text(err));
+        if (seat->replica != NULL && replica_status(seat->replica)->role == ROLE_LEADER) {
+            disk_hand_over(n, seat, now_ms);
         }
     }
 }
@@ -402,7 +436,7 @@ void node_disk_turn(struct node *n, uint64_t now_ms)
     }
     if (d->health != DISK_WELL && now_ms >= d->turn_ms) {
         d->turn_ms = now_ms + DISK_TURN_MS;
-        disk_hand_over(n, now_ms);
+        disk_hand_all_over(n, now_ms);
     }
 }
 

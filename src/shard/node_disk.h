@@ -6,10 +6,10 @@
  *
  * While the disk is full or slow, leaderships here are handed over, each to a voter that answers, is close
  * behind, and whose node says in its HEALTH, asked for every DISK_ASK_MS, that its own disk is well; or only
- * slow, if this one is full or hangs. One that fails is tried again after DISK_PAUSE_MS. When the disk is
- * full, leaders that are still here after DISK_LEAVE_MS, or a DISK_LEAVE_PART of the floor, refuse the writes
- * of clients. All else goes on: entries of other leaders are stored as long as the journal is not crowded,
- * then only votes and the like; heartbeats are always answered.
+ * slow, if this one is full or hangs; and only then to one that reaches fewer voters. One that fails is tried
+ * again after DISK_PAUSE_MS. When the disk is full, leaders that are still here after DISK_LEAVE_MS, or a
+ * DISK_LEAVE_PART of the floor, refuse the writes of clients. All else goes on: entries of other leaders are
+ * stored as long as the journal is not crowded, then only votes and the like; heartbeats are always answered.
  *
  * A leader with room could fill its followers' disks until they store no delete either. So with each look,
  * unless nothing was written and none was full, it asks the other nodes, and refuses puts for a shard where
@@ -47,6 +47,7 @@ struct disk_peer {
     bool asked;          /* the question is on its way */
     bool well;           /* said so, */
     bool stores;         /* or at least that it is neither full nor held up, */
+    uint64_t reaches;    /* and whom it reaches, */
     uint64_t heard_ms;   /* then; 0: never */
     bool full;           /* by its last answer, however old */
     uint64_t not_before; /* the next question */
@@ -86,15 +87,24 @@ struct node_disk {
 void node_disk_turn(struct node *n, uint64_t now_ms);
 uint64_t node_disk_deadline(const struct node *n);
 
-/* The voters of that seat's shard, and how many of them are on other nodes that say that their disk is well,
- * or that it is not. A node not heard of lately is asked, and is neither. */
+/* The voters of that seat's shard, as sets of nodes (topo/map.h), by what these say of their disks. A node
+ * not heard of lately is asked, and is neither well nor ill nor storing. */
 struct disk_voters {
     size_t all;
-    size_t well;
-    size_t ill;
-    size_t storing; /* well, or only slow */
+    uint64_t well;    /* of the others, */
+    uint64_t ill;     /* likewise */
+    uint64_t storing; /* well, or only slow; this one, too */
+    uint64_t hopeful; /* those, and all that cannot be asked from here */
+    uint32_t reach;   /* how many of the hopeful this node reaches */
 };
 struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms);
+
+/* The others that store, and say that they reach at least so many of the hopeful. */
+uint64_t node_disk_reaching(const struct node *n, const struct disk_voters *voters, size_t least);
+
+/* Hand the leadership in that seat to a voter at one of these nodes that is close behind; why is for the log.
+ * False: there is none, or it was tried less than DISK_PAUSE_MS ago. */
+bool node_disk_leave(struct node *n, struct seat *seat, uint64_t heirs, const char *why);
 
 /* How long the journal's write has been on its way; 0: none is. */
 uint64_t node_disk_waited_ms(const struct node *n);

@@ -33,7 +33,7 @@ struct seat {
     uint64_t before;           /* the commit index at an earlier look; 0: there was none */
     uint64_t before_ms;        /* when that was */
     uint64_t look_ms;          /* the next one, at the earliest */
-    uint64_t leave_not_before; /* a leadership is not handed over again because of the disk sooner */
+    uint64_t leave_not_before; /* a leadership is not handed over again by node_disk_leave() sooner */
     struct room_watch room;
     struct leadership leadership;
     struct claim claim;

@@ -36,13 +36,18 @@ bool node_is_reachable(const struct node *n, uint32_t node)
     return node == n->config.self || (peers_up(n->peers, node) && !peers_is_silent(n->peers, node));
 }
 
+uint64_t node_reachable(const struct node *n)
+{
+    uint64_t reached = 0;
+    for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
+        reached |= node_is_reachable(n, id) ? nodeset_of(id) : 0;
+    }
+    return reached;
+}
+
 uint32_t node_count_reachable(const struct node *n)
 {
-    uint32_t count = 0;
-    for (uint32_t id = 1; id <= node_map(n)->node_count; id++) {
-        count += node_is_reachable(n, id);
-    }
-    return count;
+    return nodeset_count(node_reachable(n));
 }
 
 /* Does this node act upon the very map that its replica of group 0 holds? */

@@ -14,22 +14,43 @@ bool room_stands(struct room_watch *w, uint64_t commit, uint64_t last, uint64_t 
     return now_ms - w->since_ms >= ROOM_STALL_MS;
 }
 
-/* Have the nodes of a majority of its voters a well disk? A node not heard of lately is asked, and counts as
- * well: that it is slow to answer is another complaint's. */
-static bool room_is_enough(struct node *n, const struct seat *seat, uint64_t now_ms)
+bool room_reaches_as_far(struct node *n, const struct seat *seat, uint64_t now_ms)
 {
+    if (node_count_reachable(n) == node_map(n)->node_count) {
+        return true;
+    }
     struct disk_voters voters = node_disk_voters(n, seat, now_ms);
-    return voters.all - voters.ill > voters.all / 2;
+    uint32_t leader = node_leader(n, seat->shard);
+    uint64_t no_farther = voters.storing & ~node_disk_reaching(n, &voters, voters.reach + 1);
+    return leader != 0 && nodeset_has(no_farther, leader);
 }
 
-static bool room_lacks(struct node *n, struct seat *seat, uint64_t now_ms)
+/* The shard stands. */
+static void room_leave(struct node *n, struct seat *seat, const struct disk_voters *voters, uint64_t now_ms)
+{
+    size_t too_few = voters->reach > voters->all / 2 ? voters->reach : voters->all / 2;
+    uint64_t heirs = node_disk_reaching(n, voters, too_few + 1);
+    if (heirs == 0 || seat->room.heirs_ms == 0) {
+        seat->room.heirs_ms = heirs == 0 ? 0 : now_ms;
+    } else if (now_ms >= seat->room.heirs_ms + ROOM_LEAVE_MS) {
+        node_disk_leave(n, seat, heirs, "it commits nothing, and reaches fewer voters");
+    }
+}
+
+/* True: the shard is led here, and stands for want of well disks. One not heard of counts as well. */
+static bool room_look(struct node *n, struct seat *seat, uint64_t now_ms)
 {
     const struct group_status *s = seat->replica == NULL ? NULL : replica_status(seat->replica);
-    if (s == NULL || !s->ready) {
+    if (s == NULL || s->role != ROLE_LEADER) {
         seat->room = (struct room_watch){0};
         return false;
     }
-    return room_stands(&seat->room, s->commit, s->last, now_ms) && !room_is_enough(n, seat, now_ms);
+    if (!room_stands(&seat->room, s->commit, s->last, now_ms)) {
+        return false;
+    }
+    struct disk_voters voters = node_disk_voters(n, seat, now_ms);
+    room_leave(n, seat, &voters, now_ms);
+    return voters.all - nodeset_count(voters.ill) <= voters.all / 2;
 }
 
 void room_turn(struct node *n, uint64_t now_ms)
@@ -41,7 +62,7 @@ void room_turn(struct node *n, uint64_t now_ms)
     const struct seat *was = n->lacks_room;
     n->lacks_room = NULL;
     for (uint32_t i = 0; i < n->seat_count; i++) {
-        if (room_lacks(n, &n->seats[i], now_ms) && n->lacks_room == NULL) {
+        if (room_look(n, &n->seats[i], now_ms) && n->lacks_room == NULL) {
             n->lacks_room = &n->seats[i];
         }
     }

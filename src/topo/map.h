@@ -30,6 +30,25 @@ struct map_node {
     struct address peer;
 };
 
+/* A set of nodes is a uint64_t, in which the node with id 1 is the lowest bit. This has that node alone. */
+static inline uint64_t nodeset_of(uint32_t id)
+{
+    _Static_assert(NODES_MAX <= 64, "a bit for each node");
+    return UINT64_C(1) << (id - 1);
+}
+
+/* Is that node in the set? */
+static inline bool nodeset_has(uint64_t set, uint32_t id)
+{
+    return (set & nodeset_of(id)) != 0;
+}
+
+/* How many are. */
+static inline uint32_t nodeset_count(uint64_t set)
+{
+    return (uint32_t)__builtin_popcountll(set);
+}
+
 struct map_replica {
     uint64_t id; /* from 1; never reused in this cluster */
     uint32_t node;

@@ -24,6 +24,7 @@ integration_tests = \
 	test/integration/drift.sh \
 	test/integration/feature-level.sh \
 	test/integration/failover.sh \
+	test/integration/few-links.sh \
 	test/integration/five-nodes.sh \
 	test/integration/full-disk-delete.sh \
 	test/integration/full-disk.sh \

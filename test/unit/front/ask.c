@@ -98,10 +98,15 @@ void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes)
     }
 }
 
-struct world *unstarted(uint32_t nodes, uint32_t shards)
+uint64_t test_seed(void)
 {
     const char *seed = getenv("DKV_TEST_SEED");
-    return world_new(seed != NULL ? strtoull(seed, NULL, 0) : 7, nodes, nodes < 3 ? 1 : 3, shards);
+    return seed != NULL ? strtoull(seed, NULL, 0) : 7;
+}
+
+struct world *unstarted(uint32_t nodes, uint32_t shards)
+{
+    return world_new(test_seed(), nodes, nodes < 3 ? 1 : 3, shards);
 }
 
 static bool has_leaders_spread(const struct world *w)

@@ -38,8 +38,11 @@ void fill_noise(struct rng *rng, uint64_t *words, size_t n);
 /* Put so many keys, k0 and on, through that node, each with a value that does not compress. */
 void put_noise(struct world *w, uint32_t node, unsigned keys, size_t bytes);
 
-/* A cluster in which every shard is led by its first replica. Its seed is 7, or DKV_TEST_SEED: a test is to
- * hold for any. One message in 50 is up to 60 ms late, so who counts on times calls net_sim_calm(). */
+/* 7, or DKV_TEST_SEED: a test is to hold for any. */
+uint64_t test_seed(void);
+
+/* A cluster of that seed in which every shard is led by its first replica. One message in 50 is up to 60 ms
+ * late, so who counts on times calls net_sim_calm(). */
 struct world *running(uint32_t nodes, uint32_t shards);
 
 /* Its two steps, for who changes a setting between them. */

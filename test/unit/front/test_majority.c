@@ -1,7 +1,7 @@
 /* test_majority.c - a sound majority serves, whatever is wrong with the other node, in virtual time. */
 #include "base/log.h"
 #include "front/router_internal.h"
-#include "shard/node_disk.h"
+#include "shard/node_internal.h"
 #include "shard/reconcile.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
@@ -220,6 +220,223 @@ START_TEST(a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_on
     pass_ms(world, 3 * WORLD_ELECTION_MS);
     ck_assert_int_eq(put_at(world, third), DKV_OK);
     ck_assert_uint_eq(world_leader(world, SHARD), leader);
+}
+END_TEST
+
+/* ---- a disk and some links ---------------------------------------------------------------------------- */
+
+enum spoil { HANGS, FILLS, LACKS_SNAPSHOT, SPOILS };
+
+#define SILENT_MS ((LINK_ALIVE_MISSED_MAX + 1) * LINK_ALIVE_MS)
+#define LEAVE_MS  (SILENT_MS + ROOM_LEAVE_MS + 2 * ROOM_LOOK_MS + 2 * WORLD_ELECTION_MS)
+
+/* Counted on from the first leader, in a cluster of five. */
+static uint32_t of_five(uint32_t i)
+{
+    return (leader + i - 1) % 5 + 1;
+}
+
+static void setup_five(void)
+{
+    log_set_level(LOG_ERROR);
+    world = world_new(test_seed(), 5, 5, 1);
+    net_sim_calm(world->net);
+    started(world);
+    leader = world_leader(world, SHARD);
+    second = of_five(2);
+}
+
+/* It stores no more entries. */
+static void spoil_disk(uint32_t node, enum spoil how)
+{
+    if (how == HANGS) {
+        world->hosts[node].hangs = true;
+    } else if (how == FILLS) {
+        memdisk_limit(world->hosts[node].disk, 0);
+        while (node_disk_health(world->hosts[node].node) != DISK_FULL) {
+            put_noise(world, leader, 1, 4000);
+        }
+    } else { /* it has no room for one, and calls its disk well */
+        leave_behind(node);
+        world_start(world, node);
+        memdisk_limit(world->hosts[node].files, 0);
+    }
+}
+
+/* The write is under way at the leader, and stays so. */
+static void put_in_vain(void)
+{
+    struct asked a;
+    struct request q = put("k", "v");
+    q.timeout_ms = 2 * WORLD_ELECTION_MS;
+    ask(world, leader, &q, &a);
+    ck_assert_int_eq(a.reply.err, DKV_UNKNOWN);
+}
+
+/* The next question of one node for the health of another gets no answer. */
+static void lose_health(uint32_t from, uint32_t to)
+{
+    uint64_t end_ms = world->now_ms + 2 * DISK_ASK_MS;
+    while (!world->hosts[from].node->health.peers[to].asked) {
+        ck_assert(world_step(world, end_ms));
+    }
+    net_sim_reset(world->net, from, to);
+}
+
+/* It does not ask for the shard either, until it reaches the others again. */
+START_TEST(a_leader_that_reaches_too_few_that_store_leaves)
+{
+    spoil_disk(of_five(1), _i);
+    cut_link(world, leader, of_five(3), true);
+    cut_link(world, leader, of_five(4), true);
+    put_in_vain();
+    pass_ms(world, LEAVE_MS);
+    ck_assert_uint_eq(world_leader(world, SHARD), second);
+    uint64_t term = status_at(second)->term;
+    pass_ms(world, 2 * BALANCE_SETTLE_MS);
+    lose_health(leader, second);
+    pass_ms(world, 2 * BALANCE_SETTLE_MS);
+    ck_assert_int_eq(put_at(world, of_five(3)), DKV_OK);
+    ck_assert_uint_eq(status_at(second)->term, term);
+    cut_off(world, leader, false);
+    pass_ms(world, 2 * BALANCE_SETTLE_MS);
+    ck_assert_uint_eq(world_leader(world, SHARD), leader);
+}
+END_TEST
+
+/* A full disk votes. The new leader's first entry does not commit, so it serves no reads either. */
+START_TEST(so_does_one_that_was_elected_by_too_few_that_store)
+{
+    struct asked a;
+    struct request q = {.op = OP_TRANSFER, .shard = SHARD};
+    q.key = slice_str(map_node(world->map, second)->name);
+    spoil_disk(of_five(1), FILLS);
+    cut_link(world, second, of_five(3), true);
+    cut_link(world, second, of_five(4), true);
+    ask_begin(world, leader, q, &a);
+    pass_ms(world, 10 * WORLD_ELECTION_MS);
+    ck_assert(status_at(second)->role == ROLE_LEADER && !status_at(second)->ready);
+    pass_ms(world, LEAVE_MS);
+    ck_assert_int_eq(put_at(world, of_five(3)), DKV_OK);
+}
+END_TEST
+
+/* They die, or freeze, just before the write; for a while the others may still say that they reach them. */
+START_TEST(a_leader_stays_if_no_other_reaches_more)
+{
+    struct asked a;
+    struct request g = get("other", READ_LINEARIZABLE);
+    uint64_t term = status_at(leader)->term;
+    spoil_disk(of_five(1), HANGS);
+    pass_ms(world, (uint64_t)_i * LINK_ALIVE_MS / 4);
+    for (uint32_t i = 3; i <= 4; i++) {
+        if (_i == 0) {
+            world_kill(world, of_five(i), false);
+        } else {
+            world->hosts[of_five(i)].pause_until = UINT64_MAX;
+            net_sim_reset(world->net, leader, of_five(i)); /* the leader knows first */
+        }
+    }
+    put_in_vain();
+    pass_ms(world, 3 * LEAVE_MS);
+    ask(world, leader, &g, &a);
+    ck_assert_int_eq(a.reply.err, DKV_NOT_FOUND);
+    ck_assert_uint_eq(status_at(leader)->term, term);
+}
+END_TEST
+
+/* Three disks hang. For a moment the others still say that they reach the node that is gone. */
+START_TEST(a_leader_stays_when_a_node_dies_while_it_waits)
+{
+    uint64_t term = status_at(leader)->term;
+    spoil_disk(of_five(1), HANGS);
+    spoil_disk(of_five(3), HANGS);
+    spoil_disk(of_five(4), HANGS);
+    put_in_vain();
+    pass_ms(world, LEAVE_MS + (uint64_t)_i * DISK_ASK_MS / 4);
+    world_kill(world, of_five(4), false);
+    pass_ms(world, LEAVE_MS);
+    ck_assert(status_at(leader)->role == ROLE_LEADER && status_at(leader)->term == term);
+}
+END_TEST
+
+/* The heir's disk is slow, so it would leave in its turn, and look at the former leader first. */
+START_TEST(a_slow_disk_does_not_give_a_shard_to_one_that_reaches_fewer)
+{
+    struct asked a;
+    struct request q = {.op = OP_TRANSFER, .shard = SHARD};
+    uint32_t next = map_shard(world->map, SHARD)->replicas[1].node;
+    q.key = slice_str(map_node(world->map, next)->name);
+    ask(world, leader, &q, &a);
+    pass_ms(world, WORLD_ELECTION_MS);
+    leader = world_leader(world, SHARD);
+    ck_assert_uint_eq(leader, next);
+    spoil_disk(of_five(3), HANGS);
+    world->hosts[of_five(4)].write_ms = SLOW_MS;
+    cut_link(world, leader, of_five(1), true);
+    cut_link(world, leader, of_five(2), true);
+    put_in_vain();
+    pass_ms(world, LEAVE_MS);
+    for (uint64_t end_ms = world->now_ms + LEAVE_MS; world->now_ms < end_ms; pass_ms(world, DISK_ASK_MS)) {
+        ck_assert_int_eq(put_at(world, of_five(1)), DKV_OK);
+    }
+}
+END_TEST
+
+/* Two are dead, and the third that it needs waits for a snapshot: another leader would begin that anew. */
+START_TEST(a_leader_stays_that_reaches_as_many_as_any)
+{
+    uint64_t term = status_at(leader)->term;
+    spoil_disk(of_five(1), LACKS_SNAPSHOT);
+    world_kill(world, of_five(3), false);
+    world_kill(world, of_five(4), false);
+    put_in_vain();
+    pass_ms(world, 3 * LEAVE_MS);
+    ck_assert_uint_eq(status_at(leader)->term, term);
+}
+END_TEST
+
+/* Another reaches one more, but two disks hang and a node is dead: it would not be elected. */
+START_TEST(a_leader_stays_if_no_other_reaches_enough)
+{
+    uint64_t term = status_at(leader)->term;
+    spoil_disk(leader, HANGS);
+    spoil_disk(of_five(1), HANGS);
+    cut_link(world, leader, of_five(3), true);
+    world_kill(world, of_five(4), false);
+    put_in_vain();
+    pass_ms(world, 3 * LEAVE_MS);
+    ck_assert(status_at(leader)->role == ROLE_LEADER && status_at(leader)->term == term);
+}
+END_TEST
+
+/* The node that is meant to lead is back from a restart, and misses another: as all do, or it alone. */
+START_TEST(a_shard_is_asked_for_unless_its_leader_reaches_more)
+{
+    bool is_dead = _i == 0;
+    world_kill(world, leader, false);
+    pass_ms(world, 5 * WORLD_ELECTION_MS);
+    uint32_t heir = world_leader(world, SHARD);
+    uint32_t missed = heir == second ? of_five(1) : second;
+    if (is_dead) {
+        world_kill(world, missed, false);
+    } else {
+        cut_link(world, leader, missed, true);
+    }
+    world_start(world, leader);
+    pass_ms(world, 3 * BALANCE_SETTLE_MS);
+    ck_assert_uint_eq(world_leader(world, SHARD), is_dead ? leader : heir);
+}
+END_TEST
+
+/* Of three. Its own disk is one of the two that it reaches. */
+START_TEST(a_leader_whose_disk_hangs_and_that_reaches_one_follower_leaves)
+{
+    spoil_disk(leader, HANGS);
+    cut_link(world, leader, third, true);
+    put_in_vain();
+    pass_ms(world, LEAVE_MS);
+    ck_assert_int_eq(put_at(world, third), DKV_OK);
 }
 END_TEST
 
@@ -474,6 +691,7 @@ Suite *majority_suite(void)
     tcase_add_test(t, a_leader_without_room_for_the_map_leaves);
     tcase_add_test(t, a_node_that_cannot_adopt_a_new_feature_level_is_passed_over);
     tcase_add_test(t, a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_one);
+    tcase_add_test(t, a_leader_whose_disk_hangs_and_that_reaches_one_follower_leaves);
     tcase_add_loop_test(t, a_watch_goes_round_a_replica_that_is_left_behind, FULL_DISK, CUT_FROM_ALL);
     tcase_add_loop_test(t, a_poll_that_waits_already_goes_round_too, FULL_DISK, CUT_FROM_ALL);
     tcase_add_test(t, a_watch_starts_at_a_replica_that_lags);
@@ -483,6 +701,18 @@ Suite *majority_suite(void)
     tcase_add_test(t, a_shard_that_is_left_behind_is_heard_beside_a_busy_one);
     tcase_add_loop_test(t, a_watcher_is_sent_away_where_no_way_leads_round, 0, 4);
     tcase_add_test(t, a_way_round_that_refuses_is_tried_once_in_an_election_timeout);
+    suite_add_tcase(s, t);
+    t = tcase_create("five");
+    tcase_set_timeout(t, 60);
+    tcase_add_checked_fixture(t, setup_five, teardown);
+    tcase_add_loop_test(t, a_leader_that_reaches_too_few_that_store_leaves, 0, SPOILS);
+    tcase_add_test(t, so_does_one_that_was_elected_by_too_few_that_store);
+    tcase_add_loop_test(t, a_leader_stays_if_no_other_reaches_more, 0, 5);
+    tcase_add_loop_test(t, a_leader_stays_when_a_node_dies_while_it_waits, 0, 4);
+    tcase_add_test(t, a_slow_disk_does_not_give_a_shard_to_one_that_reaches_fewer);
+    tcase_add_test(t, a_leader_stays_that_reaches_as_many_as_any);
+    tcase_add_test(t, a_leader_stays_if_no_other_reaches_enough);
+    tcase_add_loop_test(t, a_shard_is_asked_for_unless_its_leader_reaches_more, 0, 2);
     suite_add_tcase(s, t);
     return s;
 }
