@@ -93,7 +93,7 @@ static void reads_give_up(struct router_call *call)
 }
 
 static void reads_go(struct router_call *call, struct replica *replica);
-static void reads_stray(struct router_call *call);
+static void reads_stray(struct router_call *call, uint32_t failed);
 
 static void reads_on_forwarded(struct forward *f, const struct reply *reply)
 {
@@ -104,7 +104,7 @@ static void reads_on_forwarded(struct forward *f, const struct reply *reply)
     if (reply->node.len == 0 && reads_want_now(call) && moved) {
         reads_give_up(call); /* who was asked as the leader may be frozen: the replica here can confirm now */
     } else if (reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER) {
-        reads_stray(call);
+        reads_stray(call, f->node);
     } else {
         router_answer_as(call, reply);
     }
@@ -122,8 +122,8 @@ static bool reads_stay(struct router_call *call)
     return stays;
 }
 
-/* The replica here could not answer in its time, or another one: the next. */
-static void reads_stray(struct router_call *call)
+/* The replica here could not answer in its time, or that of another node, which failed: the next. */
+static void reads_stray(struct router_call *call, uint32_t failed)
 {
     struct router *r = call->router;
     uint64_t now = router_now(r);
@@ -134,7 +134,7 @@ static void reads_stray(struct router_call *call)
         if (reads_stay(call)) {
             return;
         }
-        if (router_ask_another(call, call->strays, reads_on_forwarded)) {
+        if (router_ask_another(call, failed, reads_on_forwarded)) {
             call->forward.as_leader = reads_want_now(call);
             return;
         }
@@ -207,7 +207,7 @@ static void reads_on_ready(struct replica_read *op, dkv_err err)
     struct replica *replica = node_replica(call->router->config.node, call->shard);
     struct reply reply = {.index = op->index};
     if (err == DKV_UNAVAILABLE && reads_can_stray(call, op)) {
-        reads_stray(call);
+        reads_stray(call, 0);
     } else if (err == DKV_UNAVAILABLE && router_now(call->router) < call->patience_ms) {
         router_wait(call); /* it had half of that, and leads since */
     } else if (err == DKV_UNAVAILABLE && replica != NULL && replica_status(replica)->paused) {
@@ -302,7 +302,7 @@ void reads_begin(struct router_call *call, struct replica *replica)
     } else if (confirms && !q->forwarded && replica_status(replica)->leader == 0) {
         router_pass_on(call); /* nothing can be confirmed here, but perhaps by who reaches the leader */
     } else if (leaves) {
-        reads_stray(call);
+        reads_stray(call, 0);
     } else {
         reads_go(call, replica);
     }

@@ -7,9 +7,9 @@
  *
  * The replica gets half of the call's patience. Then another node is asked, the leader if it is known, then
  * yet another, each for half an election timeout; if they do no better the read is refused with what was
- * missing here. No read begins to wait for entries at a replica that is known to be far behind. A
- * linearizable read has no more than its patience for all of them, and does not leave the leader; where no
- * leader is heard of it goes where that one can be reached (front/detour.h).
+ * missing here, and the next one tries others. No read begins to wait for entries at a replica that is known
+ * to be far behind. A linearizable read has no more than its patience for all of them, and does not leave the
+ * leader; where no leader is heard of it goes where that one can be reached (front/detour.h).
  *
  * Nobody checks what a token says before a shard takes it over, so it may ask for an index that the log does
  * not reach: one that was made up, or is of a log that was recovered without its end. A session read is

@@ -394,21 +394,14 @@ void router_pass_on(struct router_call *call)
     }
 }
 
-bool router_ask_another(struct router_call *call, unsigned nth, forward_cb cb)
+bool router_ask_another(struct router_call *call, uint32_t failed, forward_cb cb)
 {
-    struct node *n = call->router->config.node;
-    const struct map_shard *shard = map_shard(node_map(n), call->shard);
-    uint32_t leader = router_leader_elsewhere(call->router, call->shard);
-    unsigned counted = leader != 0;
-    uint32_t to = leader;
-    for (uint32_t i = 0; i < shard->replica_count && counted < nth; i++) {
-        uint32_t node = shard->replicas[i].node;
-        if (node != node_self(n) && node != leader && node_is_up(n, node)) {
-            counted++;
-            to = node;
-        }
+    if (failed != 0) {
+        router_note_failure(call->router, call->shard, failed);
     }
-    return counted == nth && router_send(call, to, call->patience_ms, cb);
+    uint32_t leader = router_leader_elsewhere(call->router, call->shard);
+    uint32_t to = leader != 0 && leader != failed ? leader : router_any_replica(call->router, call->shard);
+    return to != 0 && to != failed && router_send(call, to, call->patience_ms, cb);
 }
 
 /* ---- routes ------------------------------------------------------------------------------------------- */

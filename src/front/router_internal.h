@@ -111,9 +111,9 @@ uint32_t router_replica_from(const struct router *r, uint32_t shard, uint32_t fi
 uint32_t router_any_replica(const struct router *r, uint32_t shard);
 void router_note_failure(struct router *r, uint32_t shard, uint32_t node);
 
-/* A read: to the nth other node that has a replica and can be reached, the leader being the first if it is
- * known; to be answered while the call is patient. False: there are fewer, and nothing happened. */
-bool router_ask_another(struct router_call *call, unsigned nth, forward_cb cb);
+/* A read: to the leader if that is known, else to router_any_replica(); but not to the node that has just
+ * failed it (0: none). It is to be answered while the call is patient. False: there is no other. */
+bool router_ask_another(struct router_call *call, uint32_t failed, forward_cb cb);
 
 /* Until when other nodes are waited for that all are asked something: PARTS_WAIT_MS, but less than the third
  * of its time after which a client asks elsewhere. */

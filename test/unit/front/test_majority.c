@@ -383,6 +383,30 @@ START_TEST(a_slow_disk_does_not_give_a_shard_to_one_that_reaches_fewer)
 }
 END_TEST
 
+/* Of the three that the map lists first, the leader and another do not answer, and one is as far behind. */
+START_TEST(session_reads_go_on_to_more_than_two_other_replicas)
+{
+    const struct map_replica *replicas = map_shard(world->map, SHARD)->replicas;
+    uint32_t here = replicas[4].node;
+    struct asked write;
+    struct asked read;
+    struct request p = put("k", "v");
+    struct request g = get("k", READ_SESSION);
+    cut_link(world, leader, here, true);
+    cut_link(world, leader, replicas[1].node, true);
+    p.want_token = true;
+    ask(world, leader, &p, &write);
+    ck_assert_int_eq(write.reply.err, DKV_OK);
+    cut_link(world, here, replicas[2].node, true);
+    pass_ms(world, 3 * WORLD_ELECTION_MS);
+    g.token = asked_token(&write);
+    for (unsigned i = 0; i < 3; i++) {
+        ask(world, here, &g, &read);
+    }
+    ck_assert_int_eq(read.reply.err, DKV_OK);
+}
+END_TEST
+
 /* Two are dead, and the third that it needs waits for a snapshot: another leader would begin that anew. */
 START_TEST(a_leader_stays_that_reaches_as_many_as_any)
 {
@@ -710,6 +734,7 @@ Suite *majority_suite(void)
     tcase_add_loop_test(t, a_leader_stays_if_no_other_reaches_more, 0, 5);
     tcase_add_loop_test(t, a_leader_stays_when_a_node_dies_while_it_waits, 0, 4);
     tcase_add_test(t, a_slow_disk_does_not_give_a_shard_to_one_that_reaches_fewer);
+    tcase_add_test(t, session_reads_go_on_to_more_than_two_other_replicas);
     tcase_add_test(t, a_leader_stays_that_reaches_as_many_as_any);
     tcase_add_test(t, a_leader_stays_if_no_other_reaches_enough);
     tcase_add_loop_test(t, a_shard_is_asked_for_unless_its_leader_reaches_more, 0, 2);
