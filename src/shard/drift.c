@@ -143,6 +143,7 @@ static void drift_compare(struct drift *d, struct replica *r)
         return;
     }
     d->all->counts.equal++;
+    d->is_copy = false;
     d->status.checked = d->index;
     d->status.hash = d->hash;
     log_debug("event=drift_checked shard=%u index=%llu hash=%016llx", d->group, (unsigned long long)d->index,

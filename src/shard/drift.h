@@ -13,11 +13,12 @@
  *            entries, because its log is not in doubt. A note in the journal says so, and a restart begins
  *            in quarantine
  *   rebuild  it asks the leader's node, else any other (frame REBUILD), for a snapshot of at least the
- *            verdict's index, taken by a replica that is not in doubt, and fetches it as any other
- *            (snapshot_fetch.c). A job builds a second state from it, the loop applies the entries behind
- *            it from the log in memory, and then the two states change places in one step. The fetched file
- *            becomes the group's own snapshot: its mark, and behind it the note's withdrawal, go into the
- *            journal; when they are durable the replica serves again
+ *            verdict's index, and fetches it as any other (snapshot_fetch.c). None is given by a replica in
+ *            doubt, or by one that remembers to have fetched its own state since it last passed a check. A
+ *            job builds a second state from it, the loop applies the entries behind it from the log in
+ *            memory, and then the two states change places in one step. The fetched file becomes the group's
+ *            own snapshot: its mark, and behind it the note's withdrawal, go into the journal; when they are
+ *            durable the replica serves again
  *
  * What the hash goes over may change only with the feature level, or replicas of two versions would find each
  * other wrong.

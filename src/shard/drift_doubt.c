@@ -14,7 +14,9 @@
  * else can lead: it stays, and neither reads nor writes are served, for what a write is answered is made of
  * the state; (3 to 5) no answer, no snapshot yet, a broken link: asked again every second; (5) the leader's
  * own offer comes, because this replica is far behind: it is installed the usual way and ends the doubt, too;
- * (5) what is offered is ahead of what was applied here: asked again, until this replica has got there. */
+ * (5) what is offered is ahead of what was applied here: asked again, until this replica has got there; (4)
+ * all nodes within reach have fetched their states since their last check: they give none until a majority of
+ * them has passed the next one. */
 #include "base/deadline.h"
 #include "base/log.h"
 #include "shard/drift_internal.h"
@@ -85,6 +87,7 @@ uint64_t drift_least(const struct drifts *d, uint32_t group)
 uint64_t drift_replaced(struct drifts *d, uint32_t group, uint64_t batch)
 {
     struct drift *one = drift_of(d, group);
+    one->is_copy = true;
     one->index = 0;
     one->report_ms = UINT64_MAX;
     one->late_ms = UINT64_MAX;
@@ -186,10 +189,10 @@ static void doubt_offer(struct node *n, struct replica *r, uint32_t to, uint64_t
     }
 }
 
-/* Is this replica known to be none of those in doubt? */
+/* Is this replica known to be none of those in doubt? A copy may be of one, from before that was found. */
 static bool drift_is_sound(const struct drift *d)
 {
-    return d->doubt == 0 && !(d->judged && !d->hashed && d->view_state != DRIFT_NO_VIEW);
+    return d->doubt == 0 && !d->is_copy && !(d->judged && !d->hashed && d->view_state != DRIFT_NO_VIEW);
 }
 
 void drift_on_rebuild(struct drifts *all, uint32_t from, struct slice body)

@@ -49,6 +49,7 @@ struct drift {
     bool writing;
     uint64_t due_ms; /* when to check next, as leader */
 
+    bool is_copy;      /* the state was fetched since the start, and has passed no check yet */
     uint64_t doubt;    /* what a snapshot has to reach to end it; 0: none */
     bool withdrawn;    /* the end of the doubt is on its way to the disk */
     uint64_t plea_ms;  /* when to ask for a snapshot, again */

@@ -478,6 +478,35 @@ START_TEST(a_snapshot_from_before_the_verdict_ends_no_doubt)
 }
 END_TEST
 
+/* How many offers that node has made another, a moment after its plea. */
+static uint64_t offers_after_plea(uint32_t node, uint32_t other)
+{
+    struct buf body = {0};
+    drift_plea_encode(&(struct drift_plea){.group = SHARD, .replica = replica_on(other), .least = 1}, &body);
+    hear(node, other, FRAME_REBUILD, &body);
+    pass_ms(world, 1);
+    return net_sim_frames(world->net, node, other, FRAME_OFFER);
+}
+
+/* It may be a copy of the very state that is in doubt, given away before that was found. */
+START_TEST(a_state_that_was_fetched_is_not_given_for_a_repair_until_it_is_checked)
+{
+    uint32_t node = some_follower();
+    uint32_t leader = world_leader(world, SHARD);
+    world_kill(world, node, false);
+    put_noise(world, leader, 200, 4000);
+    world_start(world, node);
+    await_fetch(node, FETCH_INSTALLING);
+    await_fetch(node, FETCH_IDLE);
+    ck_assert_uint_eq(offers_after_plea(node, leader), 0);
+    for (uint64_t end = world->now_ms + FOUND_MS;
+         drift_at(node)->status.checked <= fetch_at(node)->id.index;) {
+        step_before(end);
+    }
+    ck_assert_uint_eq(offers_after_plea(node, leader), 1);
+}
+END_TEST
+
 static void hear_piece(uint32_t node, uint32_t from, struct snapshot_piece p)
 {
     struct buf body = {0};
@@ -635,6 +664,7 @@ Suite *drift_suite(void)
     tcase_add_test(t, the_verdict_of_an_earlier_check_is_not_held_against_a_later_one);
     tcase_add_test(t, a_node_in_doubt_neither_takes_nor_gives_snapshots);
     tcase_add_test(t, a_snapshot_from_before_the_verdict_ends_no_doubt);
+    tcase_add_test(t, a_state_that_was_fetched_is_not_given_for_a_repair_until_it_is_checked);
     tcase_add_test(t, pieces_that_nobody_waits_for_do_not_get_into_the_file);
     tcase_add_test(t, a_state_is_rebuilt_at_the_first_attempt_however_much_is_written_meanwhile);
     tcase_add_test(t, a_doubt_ends_only_when_its_end_is_on_the_disk);
