@@ -104,6 +104,7 @@ static void reads_on_forwarded(struct forward *f, const struct reply *reply)
     if (reply->node.len == 0 && reads_want_now(call) && moved) {
         reads_give_up(call); /* who was asked as the leader may be frozen: the replica here can confirm now */
     } else if (reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER) {
+        router_note_failure(call->router, call->shard, f->node);
         reads_stray(call, f->node);
     } else {
         router_answer_as(call, reply);

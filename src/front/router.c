@@ -396,9 +396,6 @@ void router_pass_on(struct router_call *call)
 
 bool router_ask_another(struct router_call *call, uint32_t failed, forward_cb cb)
 {
-    if (failed != 0) {
-        router_note_failure(call->router, call->shard, failed);
-    }
     uint32_t leader = router_leader_elsewhere(call->router, call->shard);
     uint32_t to = leader != 0 && leader != failed ? leader : router_any_replica(call->router, call->shard);
     return to != 0 && to != failed && router_send(call, to, call->patience_ms, cb);

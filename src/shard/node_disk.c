@@ -406,9 +406,9 @@ static void disk_hand_over(struct node *n, struct seat *seat, uint64_t now_ms)
     bool must_leave = is_full || (hangs && nodeset_count(voters.storing) > voters.all / 2);
     bool may_leave = must_leave || nodeset_count(voters.well) > voters.all / 2;
     const char *why = is_full ? "its disk is full" : "its disk is slow";
-    uint64_t best = voters.well & node_disk_reaching(n, &voters, voters.reach);
-    if (may_leave && !node_disk_leave(n, seat, best, why) && must_leave) {
-        node_disk_leave(n, seat, voters.storing, why);
+    uint64_t electable = node_disk_reaching(n, &voters, voters.all / 2 + 1);
+    if (may_leave && !node_disk_leave(n, seat, voters.well & electable, why) && must_leave) {
+        node_disk_leave(n, seat, is_full ? voters.storing : electable, why); /* a full disk votes */
     }
 }
 

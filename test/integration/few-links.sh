@@ -24,6 +24,7 @@ for name in "$far" "$farther"; do
     network_cut "$name" "$leader"
 done
 ctl_at "$heir" -t 30s put k v >/dev/null || fail "no write, though three nodes are sound"
+wait_until 10 "$leader to be known to have left" leads_nothing "$leader"
 [[ $(ctl_at "$far" get k) == v ]] || fail "$far does not read it"
 
 say "the links are back"

@@ -361,7 +361,7 @@ START_TEST(a_leader_stays_when_a_node_dies_while_it_waits)
 END_TEST
 
 /* The heir's disk is slow, so it would leave in its turn, and look at the former leader first. */
-START_TEST(a_slow_disk_does_not_give_a_shard_to_one_that_reaches_fewer)
+START_TEST(a_slow_disk_does_not_give_a_shard_to_one_that_reaches_too_few)
 {
     struct asked a;
     struct request q = {.op = OP_TRANSFER, .shard = SHARD};
@@ -383,6 +383,21 @@ START_TEST(a_slow_disk_does_not_give_a_shard_to_one_that_reaches_fewer)
 }
 END_TEST
 
+/* It reaches one more than the others, but they reach enough. */
+START_TEST(a_slow_disk_is_left_for_a_well_majority_that_misses_a_node)
+{
+    for (uint32_t i = 2; i <= 4; i++) {
+        cut_link(world, of_five(1), of_five(i), true);
+    }
+    pass_ms(world, SILENT_MS);
+    world->hosts[leader].write_ms = SLOW_MS;
+    ck_assert_int_eq(put_at(world, leader), DKV_OK);
+    pass_ms(world, DISK_PAUSE_MS);
+    uint32_t heir = world_leader(world, SHARD);
+    ck_assert(heir != 0 && heir != leader && heir != of_five(1));
+}
+END_TEST
+
 /* Of the three that the map lists first, the leader and another do not answer, and one is as far behind. */
 START_TEST(session_reads_go_on_to_more_than_two_other_replicas)
 {
@@ -400,9 +415,8 @@ START_TEST(session_reads_go_on_to_more_than_two_other_replicas)
     cut_link(world, here, replicas[2].node, true);
     pass_ms(world, 3 * WORLD_ELECTION_MS);
     g.token = asked_token(&write);
-    for (unsigned i = 0; i < 3; i++) {
-        ask(world, here, &g, &read);
-    }
+    ask(world, here, &g, &read);
+    ask(world, here, &g, &read);
     ck_assert_int_eq(read.reply.err, DKV_OK);
 }
 END_TEST
@@ -450,6 +464,18 @@ START_TEST(a_shard_is_asked_for_unless_its_leader_reaches_more)
     world_start(world, leader);
     pass_ms(world, 3 * BALANCE_SETTLE_MS);
     ck_assert_uint_eq(world_leader(world, SHARD), is_dead ? leader : heir);
+}
+END_TEST
+
+/* Of three. Both store for it, and neither could be elected. */
+START_TEST(a_disk_that_hangs_is_not_left_to_followers_that_miss_each_other)
+{
+    cut_link(world, second, third, true);
+    pass_ms(world, SILENT_MS);
+    spoil_disk(leader, HANGS);
+    ck_assert_int_eq(put_at(world, leader), DKV_OK);
+    pass_ms(world, LEAVE_MS);
+    ck_assert_int_eq(put_at(world, second), DKV_OK);
 }
 END_TEST
 
@@ -715,6 +741,7 @@ Suite *majority_suite(void)
     tcase_add_test(t, a_leader_without_room_for_the_map_leaves);
     tcase_add_test(t, a_node_that_cannot_adopt_a_new_feature_level_is_passed_over);
     tcase_add_test(t, a_node_that_is_cut_off_from_the_leader_is_served_through_a_distant_one);
+    tcase_add_test(t, a_disk_that_hangs_is_not_left_to_followers_that_miss_each_other);
     tcase_add_test(t, a_leader_whose_disk_hangs_and_that_reaches_one_follower_leaves);
     tcase_add_loop_test(t, a_watch_goes_round_a_replica_that_is_left_behind, FULL_DISK, CUT_FROM_ALL);
     tcase_add_loop_test(t, a_poll_that_waits_already_goes_round_too, FULL_DISK, CUT_FROM_ALL);
@@ -733,7 +760,8 @@ Suite *majority_suite(void)
     tcase_add_test(t, so_does_one_that_was_elected_by_too_few_that_store);
     tcase_add_loop_test(t, a_leader_stays_if_no_other_reaches_more, 0, 5);
     tcase_add_loop_test(t, a_leader_stays_when_a_node_dies_while_it_waits, 0, 4);
-    tcase_add_test(t, a_slow_disk_does_not_give_a_shard_to_one_that_reaches_fewer);
+    tcase_add_test(t, a_slow_disk_does_not_give_a_shard_to_one_that_reaches_too_few);
+    tcase_add_test(t, a_slow_disk_is_left_for_a_well_majority_that_misses_a_node);
     tcase_add_test(t, session_reads_go_on_to_more_than_two_other_replicas);
     tcase_add_test(t, a_leader_stays_that_reaches_as_many_as_any);
     tcase_add_test(t, a_leader_stays_if_no_other_reaches_enough);
