@@ -144,47 +144,39 @@ static void lasting_full(struct faults *f, struct host *h)
 
 /* ---- which -------------------------------------------------------------------------------------------- */
 
-/* A leader that reaches only some nodes stays, and commits nothing, if it needs one for its majority that
- * answers and stores nothing (doc/failures.md). So no two nodes have one of these traits each. */
-enum trait { SOME_LINKS = 1, STORES_NOTHING = 2, SERVES = 4 /* through the others */ };
-
 static const struct {
     const char *name;
     void (*hold)(struct faults *f, struct host *h);
-    unsigned traits;
+    bool serves; /* through the others */
 } kinds[] = {
-    {"is dead", lasting_dead, 0},
-    {"crashes again and again", lasting_crashes, 0},
-    {"is stopped again and again", lasting_stops, 0},
-    {"is frozen", lasting_frozen, 0},
-    {"stutters", lasting_stutters, 0},
-    {"is isolated", lasting_isolated, 0},
-    {"is mute", lasting_mute, 0},
-    {"is deaf", lasting_deaf, 0},
-    {"reaches some nodes only", lasting_partial, SOME_LINKS},
-    {"has lost one link", lasting_one_link, SOME_LINKS | SERVES},
-    {"has links that go one way", lasting_one_way, SOME_LINKS},
-    {"has links that flap", lasting_flaps, SOME_LINKS},
-    {"has a disk that hangs", lasting_hangs, STORES_NOTHING | SERVES},
-    {"has a slow disk", lasting_slow, SERVES},
-    {"has a full disk", lasting_full, STORES_NOTHING | SERVES},
+    {"is dead", lasting_dead, false},
+    {"crashes again and again", lasting_crashes, false},
+    {"is stopped again and again", lasting_stops, false},
+    {"is frozen", lasting_frozen, false},
+    {"stutters", lasting_stutters, false},
+    {"is isolated", lasting_isolated, false},
+    {"is mute", lasting_mute, false},
+    {"is deaf", lasting_deaf, false},
+    {"reaches some nodes only", lasting_partial, false},
+    {"has lost one link", lasting_one_link, true},
+    {"has links that go one way", lasting_one_way, false},
+    {"has links that flap", lasting_flaps, false},
+    {"has a disk that hangs", lasting_hangs, true},
+    {"has a slow disk", lasting_slow, true},
+    {"has a full disk", lasting_full, true},
 };
 
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
-/* traits: of those that have begun. */
-static void lasting_begin(struct faults *f, unsigned *traits)
+static void lasting_begin(struct faults *f)
 {
     uint32_t node = faults_victim(f);
     uint32_t kind = (uint32_t)faults_below(f, KINDS);
-    unsigned all = *traits | kinds[kind].traits;
     const char *words = f->sim->options.lasting;
     bool is_wanted = f->spoiled != 0 || words == NULL || strstr(kinds[kind].name, words) != NULL;
-    if (!is_wanted || (f->spoiled & BIT(node)) != 0 || loss_is_at(f, node) ||
-        ((all & SOME_LINKS) != 0 && (all & STORES_NOTHING) != 0)) {
+    if (!is_wanted || (f->spoiled & BIT(node)) != 0 || loss_is_at(f, node)) {
         return;
     }
-    *traits = all;
     f->spoiled |= BIT(node);
     f->lasting[node] = (struct lasting){
         .kind = kind, .dice = (uint32_t)rng_next(&f->sim->rng), .reset_ms = f->sim->world->now_ms + STALL_MS};
@@ -194,13 +186,12 @@ static void lasting_begin(struct faults *f, unsigned *traits)
 void faults_spoil(struct faults *f)
 {
     struct world *w = f->sim->world;
-    unsigned traits = 0;
     faults_heal(f);
     while (f->spoiled == 0) {
-        lasting_begin(f, &traits);
+        lasting_begin(f);
     }
     for (uint64_t more = faults_below(f, w->node_count / 2); more > 0; more--) {
-        lasting_begin(f, &traits);
+        lasting_begin(f);
     }
     for (uint32_t i = 1; i <= w->node_count; i++) {
         net_sim_move(w->net, i, faults_below(f, AWAY_MS + 1));
@@ -228,7 +219,7 @@ uint32_t faults_serving(const struct faults *f)
     uint32_t serving = 0;
     for (uint32_t i = 1; i <= w->node_count; i++) {
         const struct host *h = &w->hosts[i];
-        bool can = (f->spoiled & BIT(i)) == 0 || (kinds[f->lasting[i].kind].traits & SERVES) != 0;
+        bool can = (f->spoiled & BIT(i)) == 0 || kinds[f->lasting[i].kind].serves;
         serving |= can && h->up && node_is_voting(h->node) && !loss_is_at(f, i) ? BIT(i) : 0;
     }
     return serving;
