@@ -19,10 +19,8 @@ read -r hung heir far farther < <(printf '%s\n' "${NAMES[@]}" | grep -vx "$leade
 
 say "$leader is cut off from $far and $farther, and the disk of $hung hangs"
 disk_slow "$hung" 600000
-for name in "$far" "$farther"; do
-    network_cut "$leader" "$name"
-    network_cut "$name" "$leader"
-done
+network_sever "$leader" "$far"
+network_sever "$leader" "$farther"
 ctl_at "$heir" -t 30s put k v >/dev/null || fail "no write, though three nodes are sound"
 wait_until 10 "$leader to be known to have left" leads_nothing "$leader"
 [[ $(ctl_at "$far" get k) == v ]] || fail "$far does not read it"

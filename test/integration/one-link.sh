@@ -27,8 +27,7 @@ watch_there() { # WATCHER
 
 watch_there early
 say "$node loses its link to $leader"
-network_cut "$leader" "$node"
-network_cut "$node" "$leader"
+network_sever "$leader" "$node"
 expect_out OK ctl_at "$leader" put k cut
 wait_until 20 "the early watcher to hear of it" has_heard early cut
 expect 0 curl -fsS -m 10 "$url/v1/kv/k"

@@ -1,7 +1,8 @@
 # network.sh - a network of its own for the nodes of a test: each in a namespace behind a switch that drops what it is told
 # to; source it after cluster.sh, and call network_begin between cluster_init and cluster_plan.
 #
-#   network_cut FROM TO        packets of node FROM do not reach node TO any more; "FROM TO" and "TO FROM" is a partition
+#   network_cut FROM TO        packets of node FROM do not reach node TO any more
+#   network_sever ONE OTHER    the same both ways
 #   network_part NAMES...      none of these nodes reaches the others, nor they them
 #   network_lose NAME PERCENT  so many of the packets between that node and others are dropped, by chance; NAME may be "all"
 #   network_heal               every packet gets through again
@@ -51,13 +52,17 @@ network_cut() { # FROM TO
     nft add element bridge dkv cut "{ \"v${1#n}\" . \"v${2#n}\" }"
 }
 
+network_sever() { # ONE OTHER
+    network_cut "$1" "$2"
+    network_cut "$2" "$1"
+}
+
 network_part() { # NAMES...
     local name other
     for name in "$@"; do
         for other in "${NAMES[@]}"; do
             if [[ " $* " != *" $other "* ]]; then
-                network_cut "$name" "$other"
-                network_cut "$other" "$name"
+                network_sever "$name" "$other"
             fi
         done
     done

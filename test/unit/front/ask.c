@@ -193,6 +193,11 @@ struct request replacement(const char *node)
     return (struct request){.op = OP_REPLACE, .key = slice_str(node), .timeout_ms = 3000};
 }
 
+struct request handover(uint32_t shard, const char *node)
+{
+    return (struct request){.op = OP_TRANSFER, .shard = shard, .key = slice_str(node)};
+}
+
 const char *key_in(const struct world *w, uint32_t shard, char key[16])
 {
     const struct host *up = &w->hosts[1];

@@ -69,6 +69,7 @@ uint64_t index_of(struct world *w, const char *key);
 struct request put(const char *key, const char *value);
 struct request get(const char *key, enum consistency consistency);
 struct request replacement(const char *node);
+struct request handover(uint32_t shard, const char *node);
 
 /* A key of that shard, written to key. */
 const char *key_in(const struct world *w, uint32_t shard, char key[16]);

@@ -1,4 +1,4 @@
-/* test_majority.c - a sound majority serves, whatever is wrong with the other node, in virtual time. */
+/* test_majority.c - a sound majority serves, whatever is wrong with the other nodes, in virtual time. */
 #include "base/log.h"
 #include "front/router_internal.h"
 #include "shard/node_internal.h"
@@ -308,8 +308,7 @@ END_TEST
 START_TEST(so_does_one_that_was_elected_by_too_few_that_store)
 {
     struct asked a;
-    struct request q = {.op = OP_TRANSFER, .shard = SHARD};
-    q.key = slice_str(map_node(world->map, second)->name);
+    struct request q = handover(SHARD, map_node(world->map, second)->name);
     spoil_disk(of_five(1), FILLS);
     cut_link(world, second, of_five(3), true);
     cut_link(world, second, of_five(4), true);
@@ -364,9 +363,8 @@ END_TEST
 START_TEST(a_slow_disk_does_not_give_a_shard_to_one_that_reaches_too_few)
 {
     struct asked a;
-    struct request q = {.op = OP_TRANSFER, .shard = SHARD};
     uint32_t next = map_shard(world->map, SHARD)->replicas[1].node;
-    q.key = slice_str(map_node(world->map, next)->name);
+    struct request q = handover(SHARD, map_node(world->map, next)->name);
     ask(world, leader, &q, &a);
     pass_ms(world, WORLD_ELECTION_MS);
     leader = world_leader(world, SHARD);

@@ -216,7 +216,7 @@ END_TEST
 
 static const char *transfer(struct world *w, uint32_t node, uint32_t to, struct said *s)
 {
-    struct request q = {.op = OP_TRANSFER, .shard = SHARD, .key = slice_str(map_node(w->map, to)->name)};
+    struct request q = handover(SHARD, map_node(w->map, to)->name);
     return say(w, node, &q, s);
 }
 
