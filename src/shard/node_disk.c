@@ -130,6 +130,7 @@ static bool disk_stores_at(const struct node *n, uint32_t id, uint64_t now_ms)
 struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uint64_t now_ms)
 {
     uint64_t ids[REPLICAS_MAX];
+    uint64_t reachable = node_reachable(n);
     struct disk_voters out = {.all = group_voters(replica_group(seat->replica), ids)};
     for (size_t i = 0; i < out.all; i++) {
         const struct map_replica *r = map_replica(map_shard(node_map(n), seat->shard), ids[i]);
@@ -137,7 +138,7 @@ struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uin
             continue;
         }
         uint64_t one = nodeset_of(r->node);
-        out.hopeful |= node_is_reachable(n, r->node) ? 0 : one;
+        out.hopeful |= one & ~reachable;
         if (r->node == n->config.self) {
             out.storing |= disk_stores(n->health.health, node_disk_is_held_up(n)) ? one : 0;
         } else {
@@ -148,7 +149,7 @@ struct disk_voters node_disk_voters(struct node *n, const struct seat *seat, uin
         }
     }
     out.hopeful |= out.storing;
-    out.reach = nodeset_count(out.hopeful & node_reachable(n));
+    out.reach = nodeset_count(out.hopeful & reachable);
     return out;
 }
 
@@ -380,11 +381,17 @@ static uint64_t disk_find_heir(const struct node *n, const struct seat *seat, ui
     return 0;
 }
 
+/* The seat's replica leads, and no attempt to leave is under way or has just failed. */
+static bool disk_may_try(const struct seat *seat, uint64_t now_ms)
+{
+    const struct group_status *s = replica_status(seat->replica);
+    return s->role == ROLE_LEADER && !s->transferring && now_ms >= seat->leave_not_before;
+}
+
 bool node_disk_leave(struct node *n, struct seat *seat, uint64_t heirs, const char *why)
 {
     uint64_t now_ms = node_now(n);
-    bool may = !replica_status(seat->replica)->transferring && now_ms >= seat->leave_not_before;
-    uint64_t heir = may ? disk_find_heir(n, seat, heirs) : 0;
+    uint64_t heir = disk_may_try(seat, now_ms) ? disk_find_heir(n, seat, heirs) : 0;
     if (heir == 0) {
         return false;
     }
@@ -416,7 +423,7 @@ static void disk_hand_all_over(struct node *n, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < n->seat_count; i++) {
         struct seat *seat = &n->seats[i];
-        if (seat->replica != NULL && replica_status(seat->replica)->role == ROLE_LEADER) {
+        if (seat->replica != NULL && disk_may_try(seat, now_ms)) {
             disk_hand_over(n, seat, now_ms);
         }
     }

@@ -30,8 +30,10 @@ static void room_leave(struct node *n, struct seat *seat, const struct disk_vote
 {
     size_t too_few = voters->reach > voters->all / 2 ? voters->reach : voters->all / 2;
     uint64_t heirs = node_disk_reaching(n, voters, too_few + 1);
-    if (heirs == 0 || seat->room.heirs_ms == 0) {
-        seat->room.heirs_ms = heirs == 0 ? 0 : now_ms;
+    if (heirs == 0) {
+        seat->room.heirs_ms = 0;
+    } else if (seat->room.heirs_ms == 0) {
+        seat->room.heirs_ms = now_ms;
     } else if (now_ms >= seat->room.heirs_ms + ROOM_LEAVE_MS) {
         node_disk_leave(n, seat, heirs, "it commits nothing, and reaches fewer voters");
     }
