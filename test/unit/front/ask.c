@@ -195,7 +195,7 @@ struct request replacement(const char *node)
 
 struct request handover(uint32_t shard, const char *node)
 {
-    return (struct request){.op = OP_TRANSFER, .shard = shard, .key = slice_str(node)};
+    return (struct request){.op = OP_TRANSFER, .shard = shard, .key = slice_str(node), .timeout_ms = 3000};
 }
 
 const char *key_in(const struct world *w, uint32_t shard, char key[16])

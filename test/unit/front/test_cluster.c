@@ -10,11 +10,6 @@
 
 #define KEYS 40u
 
-static struct request transfer(uint32_t shard, const char *node)
-{
-    return (struct request){.op = OP_TRANSFER, .shard = shard, .key = slice_str(node), .timeout_ms = 3000};
-}
-
 static void put_keys(struct world *w, uint32_t node, const char *value)
 {
     struct asked a;
@@ -107,7 +102,7 @@ START_TEST(a_leadership_transferred_by_hand_stays_until_somebody_asks_for_balanc
     struct asked a;
     pass_ms(w, 5000);
     for (uint32_t node = 1; node <= 3; node++) { /* any node takes it; shard 1 is meant for n1 */
-        struct request t = transfer(1, node == 2 ? "n3" : "n2");
+        struct request t = handover(1, node == 2 ? "n3" : "n2");
         ask(w, node, &t, &a);
         ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
         pass_ms(w, 100); /* its first entry commits */
@@ -120,7 +115,7 @@ START_TEST(a_leadership_transferred_by_hand_stays_until_somebody_asks_for_balanc
     ck_assert_int_eq(a.reply.err, DKV_OK);
     pass_ms(w, 1000);
     ck_assert(meant_lead(w));
-    struct request best = transfer(1, "");
+    struct request best = handover(1, "");
     ask(w, 2, &best, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);
     ck_assert_uint_ne(world_leader(w, 1), 1);
@@ -140,7 +135,7 @@ START_TEST(a_transfer_that_makes_no_sense_is_refused)
                  {1, "n5", "that node has no voting replica of the shard"}};
     struct asked a;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct request t = transfer(cases[i].shard, cases[i].node);
+        struct request t = handover(cases[i].shard, cases[i].node);
         ask(w, 2, &t, &a);
         ck_assert_int_eq(a.reply.err, DKV_BAD_REQUEST);
         ck_assert_str_eq(a.detail, cases[i].why);
@@ -158,12 +153,12 @@ START_TEST(nobody_hands_over_to_a_node_that_is_down)
         pass_ms(w, 5000);
         world_kill(w, down, false);
         pass_ms(w, 2000);
-        struct request named = transfer(1, down == 2 ? "n2" : "n3");
+        struct request named = handover(1, down == 2 ? "n2" : "n3");
         ask(w, 1, &named, &a);
         ck_assert_int_eq(a.reply.err, DKV_UNAVAILABLE);
         ck_assert_str_eq(a.detail, "that node is down or silent, or its replica far behind");
         ck_assert_uint_eq(world_leader(w, 1), 1);
-        struct request best = transfer(1, ""); /* the dead one has as much of the log as the other */
+        struct request best = handover(1, ""); /* the dead one has as much of the log as the other */
         ask(w, 1, &best, &a);
         ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
         pass_ms(w, 100); /* its first entry commits */
@@ -181,7 +176,7 @@ START_TEST(a_frozen_node_is_no_heir_while_another_answers)
     pass_ms(w, 5000);
     world_sleep(w, frozen, 10000);
     pass_ms(w, 2000);
-    struct request best = transfer(1, "");
+    struct request best = handover(1, "");
     ask(w, 1, &best, &a);
     ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
     pass_ms(w, 100); /* its first entry commits */

@@ -268,10 +268,11 @@ START_TEST(no_leadership_is_handed_to_a_full_disk)
         pass_ms(world, 100);
     }
     snprintf(name, sizeof name, "n%u", full);
-    ask(world, leader, &(struct request){.op = OP_TRANSFER, .shard = SHARD, .key = slice_str(name)}, &a);
+    struct request to_full = handover(SHARD, name);
+    struct request to_any = handover(SHARD, ""); /* as a node that ends does */
+    ask(world, leader, &to_full, &a);
     ck_assert_int_eq(a.reply.err, DKV_NO_SPACE);
-    ask(world, leader, &(struct request){.op = OP_TRANSFER, .shard = SHARD},
-        &a); /* as a node that ends does */
+    ask(world, leader, &to_any, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);
     ck_assert_uint_eq(node_leader(world->hosts[leader].node, SHARD), 1 + 2 + 3 - leader - full);
 }

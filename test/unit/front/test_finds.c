@@ -256,8 +256,8 @@ START_TEST(one_that_was_given_up_holds_up_no_later_term)
     cut_off(world, first, false);
     pass_ms(world, 500);
     struct asked a;
-    struct slice name = slice_str(node_name(world->hosts[first].node));
-    ask(world, first, &(struct request){.op = OP_TRANSFER, .shard = 1, .key = name}, &a);
+    struct request back = handover(1, node_name(world->hosts[first].node));
+    ask(world, first, &back, &a);
     pass_ms(world, 100);
     ck_assert_uint_eq(world_leader(world, 1), first);
     await_all();

@@ -135,7 +135,7 @@ START_TEST(a_disk_that_hangs_as_soon_as_it_is_elected_is_left)
 {
     struct asked a;
     leave_behind(third);
-    ask_begin(world, leader, (struct request){.op = OP_TRANSFER, .shard = SHARD}, &a);
+    ask_begin(world, leader, handover(SHARD, ""), &a);
     while (status_at(second)->role != ROLE_LEADER) {
         ck_assert(world_step(world, world->now_ms + WORLD_ELECTION_MS));
     }

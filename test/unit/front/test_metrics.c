@@ -243,7 +243,7 @@ static void do_lead(void)
 {
     char name[8];
     snprintf(name, sizeof name, "n%u", here);
-    struct request q = {.op = OP_TRANSFER, .shard = SHARD, .key = slice_str(name), .timeout_ms = 3000};
+    struct request q = handover(SHARD, name);
     send(&q);
     ck_assert_uint_eq(world_leader(world, SHARD), here);
 }

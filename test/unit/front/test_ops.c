@@ -125,7 +125,7 @@ static void run_for_leaders(struct world *w, uint32_t node, uint32_t shard, cons
     struct said s = {0};
     struct request prefix = {.op = OP_DELETE_PREFIX, .key = slice_str(tag), .shard = shard};
     struct request index = {.op = OP_READ_INDEX, .shard = shard};
-    struct request transfer = {.op = OP_TRANSFER, .shard = shard};
+    struct request transfer = handover(shard, "");
     ck_assert_str_eq(say(w, node, &prefix, &s), "ok n4");
     ck_assert_str_eq(say(w, node, &index, &s), "ok");
     ck_assert_str_eq(say(w, node, &transfer, &s), "ok");

@@ -324,8 +324,9 @@ START_TEST(a_replica_that_lags_is_not_the_only_one_that_is_asked)
     const struct map_shard *shard = map_shard(w->map, 1);
     struct memdisk *d = w->hosts[shard->replicas[0].node].disk;
     struct asked a;
+    struct request q = handover(1, "n2");
     pass_ms(w, 3000);
-    ask(w, 5, &(struct request){.op = OP_TRANSFER, .shard = 1, .key = slice_str("n2")}, &a);
+    ask(w, 5, &q, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);
     world_leave_room(d, 0);
     put_noise(w, shard->replicas[1].node, 200, 3000);
