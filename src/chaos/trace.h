@@ -24,7 +24,7 @@ struct trace {
     uint64_t accounts;    /* of the bank, whose sum stays */
     uint64_t lease_ms;    /* of locks */
     uint64_t ttl_ms;      /* the longest time to live; from 128 */
-    uint64_t timeout_ms;  /* of a call; a watch waits for a fifth of it */
+    uint64_t timeout_ms;  /* of a call */
     uint64_t value_bytes; /* to about so many some values of PART_KEYS are filled up; 0: none is */
     const struct ring *ring;
     uint64_t lines;    /* out */

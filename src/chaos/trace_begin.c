@@ -172,7 +172,6 @@ static void trace_make_watch(struct tracer *t)
     buf_printf(&t->key, "%s/", t->trace->prefix);
     q->by_prefix = true;
     q->token = buf_slice(&t->cursor);
-    q->timeout_ms = (uint32_t)t->trace->timeout_ms / 5; /* less than any client's patience */
 }
 
 /* Only keys with an odd number are ever relieved of their time to live: any other that stays has lost it. */

@@ -539,12 +539,15 @@ static void client_dial(struct client_core *core, uint64_t now_ms)
     }
 }
 
-/* What the server may take: a little less than is left, so that its "not applied" still arrives. */
-static uint32_t client_server_ms(uint64_t left_ms)
+/* What the server may take: a little less than is left, so that its "not applied" still arrives. A long poll
+ * takes all of it when there is no event, and must be back before its node seems to hang. */
+static uint32_t client_server_ms(const struct client_core *core, const struct request *req, uint64_t left_ms)
 {
+    bool is_poll = req->op == OP_WATCH && req->token.len > 0;
+    uint64_t most = is_poll ? core->patience_ms * 2 / 3 : TIMEOUT_MS_MAX;
     uint64_t margin = left_ms / 8 < 250 ? left_ms / 8 : 250;
     uint64_t ms = left_ms - margin;
-    return ms > TIMEOUT_MS_MAX ? TIMEOUT_MS_MAX : ms < 1 ? 1 : (uint32_t)ms;
+    return (uint32_t)(ms > most ? most : ms < 1 ? 1 : ms);
 }
 
 /* An id whose slot is free; there is one, as fewer than all are in flight. */
@@ -562,7 +565,7 @@ static bool client_send_one(struct client_core *core, struct client_conn *conn, 
 {
     uint32_t id = client_new_id(core);
     struct request req = call->request;
-    req.timeout_ms = client_server_ms(call->deadline_ms - now_ms);
+    req.timeout_ms = client_server_ms(core, &req, call->deadline_ms - now_ms);
     identity_stamp(&core->identity, call, &conn->clock, now_ms, &req);
     native_put_request(&conn->out, id, &req);
     if (!buf_ok(&conn->out)) {

@@ -19,7 +19,10 @@
  * WRITE_LIFE_MS after a copy of which nobody knows was sent: the shard may forget it then. An endpoint that
  * leaves requests unanswered for a third of the timeout (2 s at most) is left for the next one: its reads
  * move, and its writes where they may be repeated. The only one is dialed anew when a call has ended so.
- * A watch for which a node has no room goes round the endpoints once before it ends as DKV_LIMIT.
+ *
+ * A watch with a cursor waits for events for two thirds of that patience, and has the rest of its time to get
+ * to a node and back. If a node has no room for it, it goes round the endpoints once before it ends as
+ * DKV_LIMIT.
  *
  * A client that is direct learns which node leads which shard, once answers have come by way of others a few
  * times, and asks that one first; what comes to nothing there goes on as above. A node that has refused one

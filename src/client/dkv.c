@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #define TIMEOUT_MS_DEFAULT 5000u
-#define POLL_MS_MAX        1500u /* below the time after which a client takes a silent node for dead */
 
 static const struct refusal child = {DKV_CANCELED,
                                      "the client belongs to the process that opened it, not to its child"};
@@ -67,8 +66,9 @@ static void dkv_release(struct dkv *db)
 static dkv_err dkv_connect(struct dkv *db, const char *endpoints, const struct dkv_options *options)
 {
     struct address list[NODES_MAX];
+    uint32_t timeout_ms = options->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : options->timeout_ms;
     struct client_config config = {
-        .endpoints = list, .timeout_ms = db->timeout_ms, .learn = !options->only_listed, .direct = true};
+        .endpoints = list, .timeout_ms = timeout_ms, .learn = !options->only_listed, .direct = true};
     if (text_parse_addresses(slice_str(endpoints), list, NODES_MAX, &config.endpoint_count) != DKV_OK) {
         return DKV_BAD_REQUEST;
     }
@@ -95,7 +95,6 @@ dkv_err dkv_open(struct dkv **db, const char *endpoints, const struct dkv_option
     }
     made->keepers = 1;
     made->pid = getpid();
-    made->timeout_ms = o->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : o->timeout_ms;
     made->has_session = o->session;
     made->doc = pack_doc_new();
     dkv_err err = made->doc == NULL ? DKV_NO_MEMORY : dkv_connect(made, endpoints, o);
@@ -237,16 +236,6 @@ static void call_on_reply(struct client_call *inner)
     }
 }
 
-/* A node that is silent for too long is taken for dead, so a watch asks again and again. */
-static void call_set_patience(struct dkv_call *c)
-{
-    struct request *q = &c->inner.request;
-    uint32_t quarter = c->db->timeout_ms / 4;
-    if (q->op == OP_WATCH && q->token.len > 0) {
-        q->timeout_ms = quarter < POLL_MS_MAX ? quarter : POLL_MS_MAX;
-    }
-}
-
 /* What the client has seen goes with it. False: no memory. */
 static bool call_give_session(struct dkv_call *c)
 {
@@ -273,7 +262,6 @@ static void call_begin(struct dkv_call *c)
         c->stillborn = false;
         c->wait = (struct crew_wait){0};
         c->inner.cb = call_on_reply;
-        call_set_patience(c);
         db->keepers++;
         client_call(db->client, &c->inner);
     } else {

@@ -20,7 +20,6 @@ struct dkv {
     struct crew *crew; /* NULL: on the caller's loop */
     struct client *client;
     pid_t pid; /* of the process that it belongs to */
-    uint32_t timeout_ms;
     bool has_session;
     struct token session;
     struct pack_doc *doc;

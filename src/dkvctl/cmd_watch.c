@@ -15,7 +15,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define POLL_MS_MAX   1500u /* below the time after which a client takes its endpoint for dead */
 #define TELL_AGAIN_US 60000000u
 #define AGAIN_MS      200u
 
@@ -143,11 +142,8 @@ static void watch_on_reply(struct client_call *call)
 
 static void watch_ask(struct watching *w)
 {
-    uint64_t quarter = w->ctl->timeout_ms / 4;
     uint64_t begun_us = session_now_us();
     w->req.token = buf_slice(&w->encoded);
-    w->req.timeout_ms = (uint32_t)(quarter < POLL_MS_MAX ? quarter : POLL_MS_MAX);
-    w->req.timeout_ms = w->started ? w->req.timeout_ms : (uint32_t)w->ctl->timeout_ms;
     w->call = (struct client_call){.request = w->req, .cb = watch_on_reply};
     w->done = false;
     client_call(session_client(w->ctl), &w->call);
