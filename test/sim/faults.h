@@ -20,7 +20,7 @@ void faults_turn(struct faults *f);
 /* No more of it: what is broken is repaired, what is down is started, from now on by faults_turn(). */
 void faults_heal(struct faults *f);
 
-/* The same, but up to half of the nodes keep a fault each until the next faults_heal(). */
+/* The same, but up to half of the nodes keep a fault each until the next faults_heal(). Not for one node. */
 void faults_spoil(struct faults *f);
 
 /* Is there such a fault: one with these words in its name? */
@@ -29,7 +29,8 @@ bool faults_can_last(const char *words);
 /* Bit i: node i keeps no fault, has its disk, is up and votes. */
 uint32_t faults_sound(const struct faults *f);
 
-/* Those, and the nodes whose fault leaves them a way to the others: a bad disk, or one link less. */
+/* Those, and the nodes whose fault leaves them a way to the others: a bad disk, or one link less if
+ * shards have several replicas. */
 uint32_t faults_serving(const struct faults *f);
 
 /* For how long most nodes or a spoiled one stood still, or will: the time for other faults is beside that. */

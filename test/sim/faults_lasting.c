@@ -213,13 +213,21 @@ uint32_t faults_sound(const struct faults *f)
     return faults_serving(f) & ~f->spoiled;
 }
 
+/* The way round a lost link leads through another replica. */
+static bool lasting_serves(const struct faults *f, uint32_t node)
+{
+    uint32_t kind = f->lasting[node].kind;
+    bool has_way_round = f->sim->world->map->shards[1].replica_count > 1;
+    return kinds[kind].serves && (kinds[kind].hold != lasting_one_link || has_way_round);
+}
+
 uint32_t faults_serving(const struct faults *f)
 {
     const struct world *w = f->sim->world;
     uint32_t serving = 0;
     for (uint32_t i = 1; i <= w->node_count; i++) {
         const struct host *h = &w->hosts[i];
-        bool can = (f->spoiled & BIT(i)) == 0 || kinds[f->lasting[i].kind].serves;
+        bool can = (f->spoiled & BIT(i)) == 0 || lasting_serves(f, i);
         serving |= can && h->up && node_is_voting(h->node) && !loss_is_at(f, i) ? BIT(i) : 0;
     }
     return serving;

@@ -259,6 +259,12 @@ static void run_make(struct sim *s)
     uint32_t nodes = 3 + (uint32_t)rng_below(&s->rng, 5);
     nodes = rng_below(&s->rng, 2) == 0 ? 3 : nodes;
     uint32_t replicas = nodes >= 5 && rng_below(&s->rng, 3) == 0 ? 5 : 3;
+    if ((seed >> 45) % 16 == 0) { /* as with one node, or two */
+        nodes = 1 + (uint32_t)rng_below(&s->rng, nodes);
+        replicas = 1;
+    } else if (nodes == 7 && (seed >> 49) % 3 == 0) {
+        replicas = 7;
+    }
     uint32_t shards = 1 + (uint32_t)rng_below(&s->rng, (seed >> 34) % 4 == 0 ? SHARDS_MANY : SHARDS_FEW);
     s->world = world_new(seed, nodes, replicas, shards);
     s->world->guards_off = s->options.guards_off;
@@ -304,7 +310,8 @@ void sim_run(const struct sim_options *options, struct sim_totals *totals)
     while (s.world->now_ms < end + faults_still_ms(s.faults) && s.totals.outvoted == 0) {
         run_turn(&s, end + faults_still_ms(s.faults));
     }
-    struct probes *probes = rng_below(&s.rng, 2) == 0 || options->lasting != NULL ? run_spoiled(&s) : NULL;
+    bool spoils = rng_below(&s.rng, 2) == 0 || options->lasting != NULL;
+    struct probes *probes = spoils && s.world->node_count > 1 ? run_spoiled(&s) : NULL;
     faults_heal(s.faults);
     run_judge(&s);
     tracers_free(s.tracers);
