@@ -632,6 +632,14 @@ uint64_t watches_deadline(const struct watches *ws)
 
 /* ---- beginning ---------------------------------------------------------------------------------------- */
 
+/* How long before its deadline a watch is to be answered. The look that sees it may come that much later. */
+static uint64_t watch_margin_ms(uint64_t left_ms)
+{
+    uint64_t least = left_ms / 2 < WATCH_LOOK_MS ? left_ms / 2 : WATCH_LOOK_MS;
+    uint64_t part = left_ms / 8 < ANSWER_MS ? left_ms / 8 : ANSWER_MS;
+    return part > least ? part : least;
+}
+
 static struct watch *watch_new(struct router_call *call, uint32_t parts)
 {
     struct watch *w = mem_zalloc(1, sizeof *w + parts * sizeof w->parts[0]);
@@ -642,7 +650,7 @@ static struct watch *watch_new(struct router_call *call, uint32_t parts)
     uint64_t now = router_now(call->router);
     uint64_t left = call->deadline_ms > now ? call->deadline_ms - now : 0;
     w->call = call;
-    w->answer_ms = call->deadline_ms - (left / 8 < ANSWER_MS ? left / 8 : ANSWER_MS);
+    w->answer_ms = call->deadline_ms - watch_margin_ms(left);
     w->limit = q->limit == 0 || q->limit > WATCH_EVENTS_MAX ? WATCH_EVENTS_MAX : q->limit;
     w->limit_bytes = q->limit_bytes == 0 || q->limit_bytes > SCAN_BYTES_MAX ? SCAN_BYTES_MAX : q->limit_bytes;
     w->quota = w->limit / parts > QUOTA_EVENTS ? w->limit / parts : QUOTA_EVENTS;

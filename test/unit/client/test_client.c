@@ -547,29 +547,7 @@ START_TEST(what_takes_longer_than_the_patience_at_every_node_is_waited_for_at_th
 }
 END_TEST
 
-/* The node takes all the time that it is given, and a third of the patience goes by on the way. */
-START_TEST(a_poll_without_events_comes_back_from_a_distant_node)
-{
-    struct rig r;
-    struct probe poll = {0};
-    rig_init(&r, _i, false);
-    r.knows_once = true; /* older nodes have no watches */
-    poll.call.request = (struct request){.op = OP_WATCH, .key = slice_str("k"), .token = slice_str("cursor")};
-    poll.call.cb = probe_on_reply;
-    client_core_call(&r.core, &poll.call, r.now_ms);
-    rig_come_up(&r);
-    ck_assert(rig_until_request(&r));
-    struct rig_sent sent = r.last;
-    ck_assert_uint_ge(sent.timeout_ms, r.core.patience_ms / 2);
-    rig_pass(&r, sent.timeout_ms + r.core.patience_ms / 3);
-    ck_assert_uint_eq(r.dials, 1);
-    rig_answer(&r, &sent, DKV_OK);
-    ck_assert(poll.fired == 1 && poll.err == DKV_OK);
-    rig_fini(&r);
-}
-END_TEST
-
-/* As what keeps a short lease is. */
+/* As the polls of a watch are, and what keeps a short lease. */
 START_TEST(a_node_that_hangs_is_left_though_calls_are_shorter_than_the_patience)
 {
     struct rig r;
@@ -777,7 +755,6 @@ Suite *client_suite(void)
     tcase_add_test(t, a_call_may_bring_a_shorter_timeout_than_those_before_it);
     tcase_add_test(t, one_hanging_write_does_not_hold_up_later_calls);
     tcase_add_test(t, what_takes_longer_than_the_patience_at_every_node_is_waited_for_at_the_third);
-    tcase_add_loop_test(t, a_poll_without_events_comes_back_from_a_distant_node, 1, RIG_ENDPOINTS + 1);
     tcase_add_test(t, a_node_that_hangs_is_left_though_calls_are_shorter_than_the_patience);
     tcase_add_test(t, a_write_that_was_sent_is_of_unknown_outcome_when_the_client_is_closed);
     tcase_add_test(t, running_out_of_memory_anywhere_ends_the_call_and_leaks_nothing);

@@ -382,6 +382,23 @@ START_TEST(a_short_poll_does_not_leave_a_replica_that_answers_for_one_that_is_fr
 }
 END_TEST
 
+START_TEST(a_poll_without_events_is_answered_within_its_time)
+{
+    struct world *w = running(3, 1);
+    struct watcher one;
+    watcher_init(&one, w, "k", false);
+    ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+    for (one.q.timeout_ms = 100; one.q.timeout_ms < 500; one.q.timeout_ms += 7) {
+        uint64_t from = w->now_ms;
+        ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
+        ck_assert_uint_le(one.answered_ms - from, one.q.timeout_ms);
+        pass_ms(w, one.q.timeout_ms % 50);
+    }
+    watcher_fini(&one);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_node_that_stops_answers_its_watchers)
 {
     struct world *w = running(3, 2);
@@ -740,6 +757,7 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_frozen_replica_is_left_though_another_shard_is_busy);
     tcase_add_test(t, a_replica_that_lags_is_not_the_only_one_that_is_asked);
     tcase_add_loop_test(t, the_cursor_of_short_polls_with_pauses_moves_on_at_a_node_without_a_replica, 0, 3);
+    tcase_add_test(t, a_poll_without_events_is_answered_within_its_time);
     tcase_add_test(t, a_short_poll_does_not_leave_a_replica_that_answers_for_one_that_is_frozen);
     tcase_add_test(t, a_node_that_stops_answers_its_watchers);
     tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
