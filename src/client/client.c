@@ -360,6 +360,7 @@ void client_core_on_bytes(struct client_core *core, unsigned conn_no, struct sli
 static void client_greet(struct client_core *core, struct client_conn *conn, uint64_t now_ms)
 {
     pool_move(conn, CONN_GREETING);
+    conn->heard_ms = now_ms;
     conn->greet_ms = now_ms + CLIENT_CLOCK_MS;
     conn->hello_id = ++core->last_id;
     native_put_request(&conn->out, conn->hello_id, &(struct request){.op = OP_HELLO});
@@ -403,7 +404,7 @@ bool client_core_on_resolved(struct client_core *core, unsigned conn_no, uint64_
 
 void client_core_on_connected(struct client_core *core, unsigned conn_no, uint64_t now_ms)
 {
-    client_greet(core, &core->conns[conn_no], now_ms); /* within the patience of dialing */
+    client_greet(core, &core->conns[conn_no], now_ms);
 }
 
 void client_core_on_closed(struct client_core *core, unsigned conn_no, const char *why, uint64_t now_ms)
@@ -539,12 +540,17 @@ static void client_dial(struct client_core *core, uint64_t now_ms)
     }
 }
 
-/* What the server may take: a little less than is left, so that its "not applied" still arrives. A long poll
- * takes all of it when there is no event, and must be back before its node seems to hang. */
+/* A node that has no event for it takes all the time that it is given. */
+static bool client_is_poll(const struct request *req)
+{
+    return req->op == OP_WATCH && req->token.len > 0;
+}
+
+/* What the server may take: a little less than is left, so that its "not applied" still arrives; and a poll
+ * must be back before its node seems to hang. */
 static uint32_t client_server_ms(const struct client_core *core, const struct request *req, uint64_t left_ms)
 {
-    bool is_poll = req->op == OP_WATCH && req->token.len > 0;
-    uint64_t most = is_poll ? core->patience_ms * 2 / 3 : TIMEOUT_MS_MAX;
+    uint64_t most = client_is_poll(req) ? core->patience_ms * 2 / 3 : TIMEOUT_MS_MAX;
     uint64_t margin = left_ms / 8 < 250 ? left_ms / 8 : 250;
     uint64_t ms = left_ms - margin;
     return (uint32_t)(ms > most ? most : ms < 1 ? 1 : ms);
@@ -600,7 +606,6 @@ static bool client_send_to(struct client_core *core, struct client_conn *conn, s
         client_fail(core, call, DKV_UNSUPPORTED,
                     "this needs all nodes to run a version of feature level 3, and one is older");
     } else if (conn->clock.counts && op_is_write(call->request.op) && now_ms >= conn->greet_ms) {
-        conn->heard_ms = now_ms;
         client_greet(core, conn, now_ms);
         return buf_ok(&conn->out);
     } else if (identity_has_room(&core->identity, call)) {
@@ -703,6 +708,9 @@ void client_core_output(struct client_core *core, unsigned conn_no, struct clien
 void client_core_call(struct client_core *core, struct client_call *call, uint64_t now_ms)
 {
     uint64_t timeout_ms = call->request.timeout_ms != 0 ? call->request.timeout_ms : core->timeout_ms;
+    if (client_is_poll(&call->request) && timeout_ms > CLIENT_POLL_MS_MAX) {
+        timeout_ms = CLIENT_POLL_MS_MAX;
+    }
     call->endpoint = NULL;
     call->attempts = 0;
     call->hung = 0;

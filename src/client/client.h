@@ -20,8 +20,9 @@
  * leaves requests unanswered for a third of the timeout (2 s at most) is left for the next one: its reads
  * move, and its writes where they may be repeated. The only one is dialed anew when a call has ended so.
  *
- * A watch with a cursor waits for events for two thirds of that patience, and has the rest of its time to get
- * to a node and back. If a node has no room for it, it goes round the endpoints once before it ends as
+ * A watch with a cursor is a poll: its node may wait for events for two thirds of that patience, which leaves
+ * the last third for the way there and back. It ends after 6 s at most, whatever its timeout, as nothing is
+ * lost by asking again. A watch for which a node has no room goes round the endpoints once before it ends as
  * DKV_LIMIT.
  *
  * A client that is direct learns which node leads which shard, once answers have come by way of others a few

@@ -7,6 +7,7 @@ test_client_SOURCES = \
 	test/unit/client/rig.c test/unit/client/rig.h \
 	test/unit/client/test_client.c \
 	test/unit/client/test_direct.c \
+	test/unit/client/test_distance.c \
 	test/unit/client/test_dkv.c \
 	test/unit/client/test_lookup.c \
 	test/unit/client/test_once.c \

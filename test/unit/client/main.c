@@ -7,6 +7,7 @@ int main(void)
 {
     SRunner *runner = srunner_create(client_suite());
     srunner_add_suite(runner, direct_suite());
+    srunner_add_suite(runner, distance_suite());
     srunner_add_suite(runner, route_suite());
     srunner_add_suite(runner, dkv_suite());
     srunner_add_suite(runner, dkv_threads_suite());

@@ -203,3 +203,10 @@ void rig_answer(struct rig *r, const struct rig_sent *to, dkv_err err)
 {
     rig_reply(r, to, &(struct reply){.err = err, .value = slice_str(err == DKV_OK ? "v" : "")});
 }
+
+void rig_come_up(struct rig *r)
+{
+    ck_assert(rig_until_dial(r));
+    rig_connect(r, r->last_dialed);
+    rig_greet(r, r->last_dialed, RIG_CLUSTER);
+}

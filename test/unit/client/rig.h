@@ -68,4 +68,7 @@ uint64_t rig_node_ms(const struct rig *r);                      /* the nodes' cl
 void rig_reply(struct rig *r, const struct rig_sent *to, const struct reply *reply);
 void rig_answer(struct rig *r, const struct rig_sent *to, dkv_err err);
 
+/* The next dial is connected, and greeted. */
+void rig_come_up(struct rig *r);
+
 #endif

@@ -6,6 +6,7 @@
 
 Suite *client_suite(void);
 Suite *direct_suite(void);
+Suite *distance_suite(void);
 Suite *route_suite(void);
 Suite *dkv_suite(void);
 Suite *dkv_threads_suite(void);

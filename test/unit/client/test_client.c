@@ -281,13 +281,6 @@ END_TEST
 
 /* ---- the rest ----------------------------------------------------------------------------------------- */
 
-static void rig_come_up(struct rig *r)
-{
-    ck_assert(rig_until_dial(r));
-    rig_connect(r, r->last_dialed);
-    rig_greet(r, r->last_dialed, RIG_CLUSTER);
-}
-
 START_TEST(lookups_that_never_end_do_not_pile_up)
 {
     struct rig r;
@@ -547,7 +540,7 @@ START_TEST(what_takes_longer_than_the_patience_at_every_node_is_waited_for_at_th
 }
 END_TEST
 
-/* As the polls of a watch are, and what keeps a short lease. */
+/* As those that keep a short lease are. */
 START_TEST(a_node_that_hangs_is_left_though_calls_are_shorter_than_the_patience)
 {
     struct rig r;

@@ -35,13 +35,6 @@ static void probe_put(struct rig *r, struct probe *p, uint32_t timeout_ms)
     probe_start(r, p, &(struct request){.op = OP_PUT, .timeout_ms = timeout_ms});
 }
 
-static void rig_come_up(struct rig *r)
-{
-    ck_assert(rig_until_dial(r));
-    rig_connect(r, r->last_dialed);
-    rig_greet(r, r->last_dialed, RIG_CLUSTER);
-}
-
 static void once_init(struct rig *r, size_t endpoints)
 {
     rig_init(r, endpoints, false);
