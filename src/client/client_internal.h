@@ -40,9 +40,9 @@
 #define CLIENT_REPLY_BYTES_MAX (REQUEST_BYTES_MAX + SCAN_BYTES_MAX)
 #define CLIENT_PATIENCE_MIN_MS 20u
 #define CLIENT_PATIENCE_MAX_MS 2000u
+#define CLIENT_DOUBLINGS_MAX   4u    /* of that, for a call that hangs wherever it is sent */
 #define CLIENT_POLL_MS_MAX     6000u /* of a watch with a cursor: enough to try three nodes */
 #define CLIENT_GRACE_MS        200u  /* for a new home to greet, before others are tried, too */
-#define CLIENT_DOUBLINGS_MAX   4u    /* of that, for a call that hangs wherever it is sent */
 #define CLIENT_WHY_BYTES       384u
 #define CLIENT_DETOURS         4u /* answers that came by way of another node, before it asks where to go */
 #define CLIENT_MAP_MS          5000u /* it does not ask more often */
