@@ -11,6 +11,10 @@
  * files can hold, the journal takes a record more, and a second start reads exactly the same and that record.
  * With several segments the journal may have let some go after the first start; then the second has to be
  * sound, and what it reads is not compared.
+ *
+ * No journal has two batches in flight, and the cut of a tail relies on that (wal/replay.h). Of headers that
+ * say otherwise, with right checksums, one may come back from behind the cut: then the second start, too, is
+ * only to be sound or refused in words.
  */
 #include "base/hash.h"
 #include "base/log.h"
@@ -59,6 +63,7 @@ struct plan {
     unsigned odd;    /* field of the next header that is not as it should be, */
     unsigned odd_by; /* and by how much */
     uint64_t floor;
+    bool overlaps; /* a header says that the batch before it was not durable yet */
 };
 
 /* What a replay gave: a chained hash for each record. */
@@ -134,6 +139,7 @@ static void plan_put(struct plan *p, uint32_t flags, uint64_t behind, struct sli
     struct buf packed = {0};
     struct batch_header h = {.flags = flags, .generation = p->generation, .number = p->number};
     h.synced_through = p->number - 1 - behind % p->number;
+    p->overlaps = p->overlaps || h.synced_through + 1 < h.number;
     batch_begin(&b);
     buf_put(&b, body);
     while (b.len % 8 != 0) {
@@ -381,9 +387,12 @@ static void run(struct plan *p, unsigned options)
             run_on(p->disk, j, &first);
         }
         j = run_open(p->disk, &second);
-        ensure(j != NULL);
-        ensure(!same || slice_eq(buf_slice(&first.digests), buf_slice(&second.digests)));
-        journal_abandon(j);
+        bool differs = same && !slice_eq(buf_slice(&first.digests), buf_slice(&second.digests));
+        ensure(p->overlaps || j != NULL);
+        ensure(p->overlaps || !differs);
+        if (j != NULL) {
+            journal_abandon(j);
+        }
     }
     buf_fini(&first.digests);
     buf_fini(&second.digests);
