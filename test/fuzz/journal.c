@@ -14,7 +14,8 @@
  *
  * No journal has two batches in flight, and the cut of a tail relies on that (wal/replay.h). Of headers that
  * say otherwise, with right checksums, one may come back from behind the cut: then the second start, too, is
- * only to be sound or refused in words.
+ * only to be sound or refused in words, and the same plan is judged once more with headers that tell the
+ * truth.
  */
 #include "base/hash.h"
 #include "base/log.h"
@@ -63,6 +64,7 @@ struct plan {
     unsigned odd;    /* field of the next header that is not as it should be, */
     unsigned odd_by; /* and by how much */
     uint64_t floor;
+    bool forges;   /* else every header says what a journal's would */
     bool overlaps; /* a header says that the batch before it was not durable yet */
 };
 
@@ -138,7 +140,7 @@ static void plan_put(struct plan *p, uint32_t flags, uint64_t behind, struct sli
     struct buf b = {0};
     struct buf packed = {0};
     struct batch_header h = {.flags = flags, .generation = p->generation, .number = p->number};
-    h.synced_through = p->number - 1 - behind % p->number;
+    h.synced_through = p->number - 1 - (p->forges ? behind % p->number : 0);
     p->overlaps = p->overlaps || h.synced_through + 1 < h.number;
     batch_begin(&b);
     buf_put(&b, body);
@@ -398,11 +400,11 @@ static void run(struct plan *p, unsigned options)
     buf_fini(&second.digests);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+/* False: headers overlapped, so the second start was not judged in full. */
+static bool judge(struct slice input, bool forges)
 {
-    log_set_level(LOG_ERROR); /* tails are cut all the time here */
-    struct reader r = reader_of(slice_of(data, size));
-    struct plan p = {.disk = memdisk_new(), .generation = 1};
+    struct reader r = reader_of(input);
+    struct plan p = {.disk = memdisk_new(), .generation = 1, .forges = forges};
     ensure(p.disk != NULL);
     unsigned options = reader_u8(&r);
     if ((options & OPTION_RAW) != 0) {
@@ -413,5 +415,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buf_fini(&p.image);
     run(&p, options);
     memdisk_free(p.disk);
+    return !p.overlaps;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    log_set_level(LOG_ERROR); /* tails are cut all the time here */
+    struct slice input = slice_of(data, size);
+    bool is_judged = judge(input, true) || judge(input, false);
+    ensure(is_judged);
     return 0;
 }
