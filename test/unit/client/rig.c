@@ -27,6 +27,13 @@ static void rig_begin(struct rig *r, const struct client_config *with)
     ck_assert_int_eq(client_core_init(&r->core, &config, &seed), DKV_OK);
 }
 
+void probe_on_reply(struct client_call *call)
+{
+    struct probe *p = CONTAINER(call, struct probe, call);
+    p->fired++;
+    p->err = call->reply.err;
+}
+
 void rig_init(struct rig *r, size_t endpoint_count, bool learn)
 {
     rig_begin(r, &(struct client_config){

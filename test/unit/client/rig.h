@@ -44,6 +44,16 @@ struct rig {
     void *ctx;
 };
 
+/* A call, and how it has ended. */
+struct probe {
+    struct client_call call;
+    unsigned fired;
+    dkv_err err;
+};
+
+/* The callback of a probe's call. */
+void probe_on_reply(struct client_call *call);
+
 /* endpoint_count of 127.0.0.1:5001, :5002, ...; direct: the client asks leaders directly. */
 void rig_init(struct rig *r, size_t endpoint_count, bool learn);
 void rig_init_direct(struct rig *r, size_t endpoint_count, bool learn);

@@ -9,19 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct probe {
-    struct client_call call;
-    unsigned fired;
-    dkv_err err;
-};
-
-static void probe_on_reply(struct client_call *call)
-{
-    struct probe *p = CONTAINER(call, struct probe, call);
-    p->fired++;
-    p->err = call->reply.err;
-}
-
 static void probe_start(struct rig *r, struct probe *p, enum op op)
 {
     p->call.request =

@@ -179,23 +179,15 @@ static void town_talk(struct town *t)
     } while (town_step(t));
 }
 
-struct probe {
-    struct client_call call;
-    bool done;
-    dkv_err err;
-};
-
-static void probe_on_reply(struct client_call *call)
+static void town_on_reply(struct client_call *call)
 {
-    struct probe *p = CONTAINER(call, struct probe, call);
-    ck_assert(!p->done);
-    p->done = true;
-    p->err = call->reply.err;
+    ck_assert_uint_eq(CONTAINER(call, struct probe, call)->fired, 0);
+    probe_on_reply(call);
 }
 
 static void town_begin(struct town *t, struct probe *p, const struct request *req)
 {
-    *p = (struct probe){.call = {.request = *req, .cb = probe_on_reply}};
+    *p = (struct probe){.call = {.request = *req, .cb = town_on_reply}};
     client_core_call(&t->rig.core, &p->call, t->rig.now_ms);
     town_talk(t);
 }
@@ -204,7 +196,7 @@ static void town_begin(struct town *t, struct probe *p, const struct request *re
 static void town_wait(struct town *t, const struct probe *p)
 {
     uint64_t end_ms = t->rig.now_ms + RIG_TIMEOUT;
-    while (!p->done) {
+    while (p->fired == 0) {
         t->rig.now_ms = t->rig.wake_ms > t->rig.now_ms ? t->rig.wake_ms : t->rig.now_ms;
         ck_assert_uint_le(t->rig.now_ms, end_ms);
         town_talk(t);
@@ -480,7 +472,7 @@ START_TEST(a_node_that_refused_one_call_takes_others_while_the_next_home_is_sile
     t.leader[5] = 2;
     t.rig.now_ms += BACKOFF_MAX_MS;
     town_talk(&t);
-    ck_assert(refused.done && refused.err == DKV_OK);
+    ck_assert(refused.fired == 1 && refused.err == DKV_OK);
     ck_assert_uint_eq(refused.call.attempts, 2);
     ck_assert_uint_eq(town_put(&t, 1), 2);
     town_fini(&t);
@@ -553,7 +545,7 @@ END_TEST
 START_TEST(there_is_a_connection_for_each_of_the_most_endpoints)
 {
     struct rig r;
-    struct probe p = {.call = {.request = {.op = OP_GET, .key = slice_str("k")}, .cb = probe_on_reply}};
+    struct probe p = {.call = {.request = {.op = OP_GET, .key = slice_str("k")}, .cb = town_on_reply}};
     bool dialed[CLIENT_ENDPOINTS_MAX] = {false};
     rig_init_direct(&r, CLIENT_ENDPOINTS_MAX, false);
     client_core_call(&r.core, &p.call, r.now_ms);

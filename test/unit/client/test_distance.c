@@ -3,21 +3,14 @@
 #include "suites.h"
 
 static struct rig rig;
-static struct client_call call;
-static bool is_done;
-
-static void on_reply(struct client_call *c)
-{
-    (void)c;
-    is_done = true;
-}
+static struct probe probe;
 
 static void begin(size_t endpoints, struct request request)
 {
     rig_init(&rig, endpoints, false);
     rig.knows_once = true; /* older nodes have no watches */
-    call = (struct client_call){.request = request, .cb = on_reply};
-    client_core_call(&rig.core, &call, rig.now_ms);
+    probe = (struct probe){.call = {.request = request, .cb = probe_on_reply}};
+    client_core_call(&rig.core, &probe.call, rig.now_ms);
 }
 
 static void begin_poll(size_t endpoints, uint32_t timeout_ms)
@@ -34,7 +27,7 @@ static void end_well(void)
 {
     ck_assert_uint_eq(rig.dials, 1);
     rig_answer(&rig, &rig.last, DKV_OK);
-    ck_assert(is_done && call.reply.err == DKV_OK);
+    ck_assert(probe.fired == 1 && probe.err == DKV_OK);
     rig_fini(&rig);
 }
 
@@ -67,7 +60,7 @@ START_TEST(a_poll_that_nobody_answers_ends_long_before_a_long_timeout)
     begin_poll(1, TIMEOUT_MS_MAX);
     unsigned conn = rig.last.conn;
     rig_pass(&rig, CLIENT_POLL_MS_MAX);
-    ck_assert(is_done && call.reply.err == DKV_UNAVAILABLE);
+    ck_assert(probe.fired == 1 && probe.err == DKV_UNAVAILABLE);
     ck_assert(!rig.conns[conn].open);
     rig_fini(&rig);
 }

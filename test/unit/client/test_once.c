@@ -10,19 +10,6 @@
 
 #include <stdlib.h>
 
-struct probe {
-    struct client_call call;
-    unsigned fired;
-    dkv_err err;
-};
-
-static void probe_on_reply(struct client_call *call)
-{
-    struct probe *p = CONTAINER(call, struct probe, call);
-    p->fired++;
-    p->err = call->reply.err;
-}
-
 static void probe_start(struct rig *r, struct probe *p, const struct request *req)
 {
     *p = (struct probe){.call = {.request = *req, .cb = probe_on_reply}};
