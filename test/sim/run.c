@@ -259,7 +259,7 @@ static void run_make(struct sim *s)
     uint32_t nodes = 3 + (uint32_t)rng_below(&s->rng, 5);
     nodes = rng_below(&s->rng, 2) == 0 ? 3 : nodes;
     uint32_t replicas = nodes >= 5 && rng_below(&s->rng, 3) == 0 ? 5 : 3;
-    if ((seed >> 45) % 16 == 0) { /* as with one node, or two */
+    if ((seed >> 45) % 16 == 0) { /* --replicas 1, the default of fewer than three nodes */
         nodes = 1 + (uint32_t)rng_below(&s->rng, nodes);
         replicas = 1;
     } else if (nodes == 7 && (seed >> 49) % 3 == 0) {
