@@ -8,7 +8,6 @@
  * What can go wrong: the file is damaged: then nothing was written. A put fails: no further one is sent but
  * with --keep-going, what is in flight is waited for, and the last words tell how far it came. Doing it again
  * does no harm: the same keys get the same values, and with --if-absent none that was stored is touched. */
-#include "base/limits.h"
 #include "base/mem.h"
 #include "dkvctl/backup_file.h"
 #include "dkvctl/ctl.h"
@@ -17,6 +16,7 @@
 #include "dkvctl/progress.h"
 #include "dkvctl/seen.h"
 #include "dkvctl/session.h"
+#include "dkvctl/window.h"
 #include "proto/pack.h"
 
 #include <inttypes.h>
@@ -24,7 +24,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#define RESTORE_WINDOW 512u
+#define RESTORE_SLOTS 512u
 
 struct restore;
 
@@ -32,7 +32,7 @@ struct restore_slot {
     struct client_call call;
     struct restore *restore;
     bool busy;
-    uint64_t begun_us;
+    struct window_place place;
     struct buf text;  /* key, then value */
     struct buf token; /* the session that its request carries */
 };
@@ -50,10 +50,9 @@ struct restore {
     uint64_t failed;
     uint64_t unknown;
     uint64_t begun_us;
-    unsigned busy;
-    size_t bytes; /* in flight */
-    int code;     /* of the failure that counts; 0: none */
-    struct restore_slot slots[RESTORE_WINDOW];
+    struct window window;
+    int code; /* of the failure that counts; 0: none */
+    struct restore_slot slots[RESTORE_SLOTS];
 };
 
 /* ---- puts --------------------------------------------------------------------------------------------- */
@@ -77,11 +76,10 @@ static void restore_on_answer(struct client_call *call)
     struct restore_slot *slot = CONTAINER(call, struct restore_slot, call);
     struct restore *r = slot->restore;
     seen_take(r->ctl, &call->request, &call->reply);
-    session_trace(r->ctl, call, slot->begun_us);
+    session_trace(r->ctl, call, slot->place.begun_us);
     uv_stop(session_loop(r->ctl)); /* this may be a deadline, before the loop waits */
     slot->busy = false;
-    r->busy--;
-    r->bytes -= slot->text.len;
+    window_leave(&r->window, &slot->place, call->reply.err, session_now_us());
     if (call->reply.err == DKV_OK) {
         r->stored++;
     } else if (call->reply.err == DKV_CONDITION) {
@@ -94,10 +92,10 @@ static void restore_on_answer(struct client_call *call)
 /* NULL: all are in flight, or as many bytes as may be. */
 static struct restore_slot *restore_find_slot(struct restore *r, size_t bytes)
 {
-    if (r->busy > 0 && r->bytes + bytes > CONN_INFLIGHT_BYTES) {
+    if (!window_has_room(&r->window, bytes, session_now_us())) {
         return NULL;
     }
-    for (unsigned i = 0; i < RESTORE_WINDOW; i++) {
+    for (unsigned i = 0; i < RESTORE_SLOTS; i++) {
         if (!r->slots[i].busy) {
             return &r->slots[i];
         }
@@ -115,7 +113,6 @@ static bool restore_send(struct restore *r, struct restore_slot *slot, const str
     }
     slot->restore = r;
     slot->busy = true;
-    slot->begun_us = session_now_us();
     slot->call = (struct client_call){
         .request = {.op = OP_PUT,
                     .key = slice_of(slot->text.data, key->key.len),
@@ -126,8 +123,7 @@ static bool restore_send(struct restore *r, struct restore_slot *slot, const str
     };
     seen_give(r->ctl, &slot->call.request, &slot->token);
     r->sent++;
-    r->busy++;
-    r->bytes += slot->text.len;
+    window_enter(&r->window, &slot->place, slot->text.len, session_now_us());
     client_call(session_client(r->ctl), &slot->call);
     return true;
 }
@@ -167,7 +163,7 @@ static void restore_tell_stop(const struct restore *r)
 static bool restore_on_interrupt(void *ctx)
 {
     struct restore *r = ctx;
-    for (unsigned i = 0; i < RESTORE_WINDOW; i++) {
+    for (unsigned i = 0; i < RESTORE_SLOTS; i++) {
         r->unknown += r->slots[i].busy && r->slots[i].call.sent;
     }
     progress_wipe(&r->progress);
@@ -213,11 +209,12 @@ static int restore_put_all(struct restore *r, const struct archive_info *info)
         archive_reader_free(again);
         return out_no_memory();
     }
+    window_init(&r->window, r->ctl->timeout_ms);
     r->begun_us = session_now_us();
     progress_begin(&r->progress, r->ctl, "keys", r->keys, r->begun_us);
     session_guard(r->ctl, restore_on_interrupt, r);
     int code = backup_file_read(&r->file, again, false);
-    while (r->busy > 0) {
+    while (!window_is_empty(&r->window)) {
         uv_run(session_loop(r->ctl), UV_RUN_ONCE);
     }
     session_unguard(r->ctl);
@@ -307,7 +304,7 @@ int cmd_restore(struct ctl *ctl, int argc, char **argv)
         code = restore_run(r);
     }
     backup_file_close(&r->file);
-    for (unsigned i = 0; i < RESTORE_WINDOW; i++) {
+    for (unsigned i = 0; i < RESTORE_SLOTS; i++) {
         buf_fini(&r->slots[i].text);
         buf_fini(&r->slots[i].token);
     }

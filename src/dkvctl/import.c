@@ -138,7 +138,7 @@ static void import_loop(struct import *m, uv_loop_t *loop)
                 uv_run(loop, UV_RUN_NOWAIT);
             }
         }
-        if (m->busy == 0 && (m->report->stopped || m->ended)) {
+        if (window_is_empty(&m->window) && (m->report->stopped || m->ended)) {
             return;
         }
         uv_run(loop, UV_RUN_ONCE);
@@ -240,8 +240,9 @@ static struct import *import_new(struct ctl *ctl, const struct import_plan *plan
     m->ctl = ctl;
     m->plan = plan;
     m->report = report;
+    window_init(&m->window, ctl->timeout_ms);
     m->reader.format = plan->format;
-    m->part_count = plan->batch == 1 ? IMPORT_WINDOW : IMPORT_BATCH_WINDOW;
+    m->part_count = plan->batch == 1 ? IMPORT_PARTS : IMPORT_BATCH_PARTS;
     for (unsigned i = 0; i < m->part_count; i++) {
         struct part *p = &m->parts[i];
         p->import = m;

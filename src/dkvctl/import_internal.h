@@ -6,11 +6,12 @@
 #include "dkvctl/import.h"
 #include "dkvctl/progress.h"
 #include "dkvctl/session.h"
+#include "dkvctl/window.h"
 
 #include <uv.h>
 
-#define IMPORT_WINDOW       512u /* requests of one line in flight, */
-#define IMPORT_BATCH_WINDOW 8u   /* and of many */
+#define IMPORT_PARTS       512u /* requests of one line in flight, */
+#define IMPORT_BATCH_PARTS 8u   /* and of many */
 
 struct import;
 
@@ -22,7 +23,7 @@ struct part {
     uint32_t n;       /* lines */
     uint64_t *lines;  /* owned: their numbers */
     uint64_t *hashes; /* owned: of their keys, ascending when it is sealed */
-    uint64_t begun_us;
+    struct window_place place;
     struct buf text;  /* of a put key and value, else the body, when it is sealed */
     struct buf token; /* the session that its request carries */
 };
@@ -48,10 +49,9 @@ struct import {
     struct buf ops;        /* of the open part, if it is a batch */
     struct part *open;     /* NULL: none */
     bool sealed;           /* it is full, and waits for room */
-    unsigned busy;
-    size_t bytes; /* in flight */
+    struct window window;
     unsigned part_count;
-    struct part parts[IMPORT_WINDOW];
+    struct part parts[IMPORT_PARTS];
 };
 
 /* A failure of that exit code, which was told: the end, unless --keep-going. */

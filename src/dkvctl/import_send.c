@@ -88,7 +88,7 @@ static void import_on_answer(struct client_call *call)
     struct import *m = p->import;
     const struct reply lost = {.err = DKV_UNKNOWN, .detail = slice_str("the answer is malformed")};
     seen_take(m->ctl, &call->request, &call->reply);
-    session_trace(m->ctl, call, p->begun_us);
+    session_trace(m->ctl, call, p->place.begun_us);
     uv_stop(session_loop(m->ctl)); /* this may be a deadline, before the loop waits */
     if (call->request.op == OP_PUT || call->reply.err != DKV_OK) {
         import_take_rest(m, p, 0, &call->reply);
@@ -99,8 +99,7 @@ static void import_on_answer(struct client_call *call)
         }
     }
     p->busy = false;
-    m->busy--;
-    m->bytes -= p->text.len;
+    window_leave(&m->window, &p->place, call->reply.err, session_now_us());
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
@@ -202,7 +201,8 @@ bool import_gather(struct import *m)
 bool import_send(struct import *m)
 {
     struct part *p = m->open;
-    if (m->busy > 0 && m->bytes + p->text.len > CONN_INFLIGHT_BYTES) {
+    uint64_t now_us = session_now_us();
+    if (!window_has_room(&m->window, p->text.len, now_us)) {
         return false;
     }
     for (unsigned i = 0; i < m->part_count; i++) {
@@ -212,10 +212,8 @@ bool import_send(struct import *m)
     }
     m->open = NULL;
     m->sealed = false;
-    m->busy++;
-    m->bytes += p->text.len;
+    window_enter(&m->window, &p->place, p->text.len, now_us);
     p->busy = true;
-    p->begun_us = session_now_us();
     p->call.request.timeout_ms = (uint32_t)m->ctl->timeout_ms;
     if (p->call.request.op == OP_MPUT) { /* a put each would have a shard remember too many of one client */
         session_identify(m->ctl, &p->call.request);

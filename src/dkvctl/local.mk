@@ -58,6 +58,7 @@ dkvctl_SOURCES = \
 	src/dkvctl/session.c src/dkvctl/session.h \
 	src/dkvctl/txn_text.c src/dkvctl/txn_text.h \
 	src/dkvctl/watchdog.c src/dkvctl/watchdog.h \
+	src/dkvctl/window.c src/dkvctl/window.h \
 	src/dkvctl/words.c src/dkvctl/words.h \
 	src/dkvctl/workload.c src/dkvctl/workload.h
 dkvctl_LDFLAGS = $(HARDEN_LDFLAGS)

@@ -11,6 +11,7 @@ test_dkvctl_SOURCES = \
 	test/unit/dkvctl/test_past.c \
 	test/unit/dkvctl/test_progress.c \
 	test/unit/dkvctl/test_txn_text.c \
+	test/unit/dkvctl/test_window.c \
 	test/unit/dkvctl/test_words.c \
 	test/unit/dkvctl/test_workload.c \
 	src/dkvctl/bench_wire.c src/dkvctl/bench_wire.h \
@@ -23,6 +24,7 @@ test_dkvctl_SOURCES = \
 	src/dkvctl/past.c src/dkvctl/past.h \
 	src/dkvctl/progress.c src/dkvctl/progress.h \
 	src/dkvctl/txn_text.c src/dkvctl/txn_text.h \
+	src/dkvctl/window.c src/dkvctl/window.h \
 	src/dkvctl/words.c src/dkvctl/words.h \
 	src/dkvctl/workload.c src/dkvctl/workload.h
 test_dkvctl_LDADD = libproto.a libbase.a $(CHECK_LIBS) $(JANSSON_LIBS) $(MSGPACK_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) -lm

@@ -14,6 +14,7 @@ int main(void)
     srunner_add_suite(runner, past_suite());
     srunner_add_suite(runner, progress_suite());
     srunner_add_suite(runner, txn_text_suite());
+    srunner_add_suite(runner, window_suite());
     srunner_add_suite(runner, words_suite());
     srunner_add_suite(runner, workload_suite());
     srunner_run_all(runner, CK_ENV);

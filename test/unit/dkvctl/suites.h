@@ -13,6 +13,7 @@ Suite *order_suite(void);
 Suite *past_suite(void);
 Suite *progress_suite(void);
 Suite *txn_text_suite(void);
+Suite *window_suite(void);
 Suite *words_suite(void);
 Suite *workload_suite(void);
 
