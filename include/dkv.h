@@ -235,7 +235,8 @@ struct dkv_events {
 
 /* What becomes of a key, or of many: every change once, and in order for each key. The first reply says from
  * where on (a cursor, and no items); each dkv_next() waits for events, a second or so, and may come back
- * without any; if no node answers it fails within six. After an error it goes on from the same place, and
+ * without any; if no node answers it fails within six. An answer that is coming in has all of the timeout,
+ * which so has to be long enough for the longest value. After an error it goes on from the same place, and
  * nothing is lost; but after DKV_COMPACTED read the keys anew first. */
 struct dkv_call *dkv_watch(struct dkv *db, struct dkv_bytes key, const struct dkv_events *which);
 

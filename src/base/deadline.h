@@ -10,4 +10,10 @@ static inline uint64_t deadline_earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+/* The one that comes last. */
+static inline uint64_t deadline_later(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
 #endif

@@ -14,8 +14,8 @@
  *   - an answer says "not applied": the call waits for its back-off, and the connection is left for the next
  *     one, unless the leader was only too busy for a long write;
  *   - the connection breaks: its calls wait again; writes it sent without identity are DKV_UNKNOWN;
- *   - calls go unanswered for too long: the connection is left, its calls wait again; writes without identity
- *     stay with it;
+ *   - calls go unanswered for too long (patience.c): the connection is left, its calls wait again; writes
+ *     without identity stay with it;
  *   - the deadline: DKV_UNKNOWN for a write that was sent, DKV_UNAVAILABLE for all else. */
 #include "client/client_internal.h"
 
@@ -110,14 +110,23 @@ static void client_lose(struct client_core *core, struct client_call *call, cons
     client_fail(core, call, DKV_UNKNOWN, text);
 }
 
-/* By its deadline. */
+/* Give it its deadline, and the place that goes with that. */
 static void client_put_in_order(struct client_core *core, struct client_call *call)
 {
+    call->deadline_ms = patience_deadline_ms(core, call);
     struct link *before = core->order.prev; /* almost always the last: timeouts are alike */
     while (before != &core->order && client_of_order(before)->deadline_ms > call->deadline_ms) {
         before = before->prev;
     }
     list_push(before->next, &call->order);
+}
+
+static void client_review_deadline(struct client_core *core, struct client_call *call)
+{
+    if (patience_deadline_ms(core, call) != call->deadline_ms) {
+        list_remove(&call->order);
+        client_put_in_order(core, call);
+    }
 }
 
 /* The last copy may be applied, or not: from now on only the log's own answer counts, while it is remembered.
@@ -129,11 +138,7 @@ static void client_doubt(struct client_core *core, struct client_call *call)
     }
     call->in_doubt = true;
     call->doubt_ms = call->sent_ms;
-    if (call->doubt_ms + WRITE_LIFE_MS < call->deadline_ms) {
-        call->deadline_ms = call->doubt_ms + WRITE_LIFE_MS;
-        list_remove(&call->order);
-        client_put_in_order(core, call);
-    }
+    client_review_deadline(core, call);
 }
 
 static void client_wait_again(struct client_core *core, struct client_call *call, uint64_t now_ms)
@@ -407,6 +412,14 @@ void client_core_on_connected(struct client_core *core, unsigned conn_no, uint64
     client_greet(core, &core->conns[conn_no], now_ms);
 }
 
+void client_core_on_undelivered(struct client_core *core, unsigned conn_no, size_t bytes, uint64_t now_ms)
+{
+    struct client_conn *conn = &core->conns[conn_no];
+    if (conn->state != CONN_NONE && bytes <= conn->taken) {
+        patience_note_delivered(conn, conn->taken - bytes, now_ms);
+    }
+}
+
 void client_core_on_closed(struct client_core *core, unsigned conn_no, const char *why, uint64_t now_ms)
 {
     struct client_conn *conn = &core->conns[conn_no];
@@ -422,33 +435,37 @@ void client_core_on_closed(struct client_core *core, unsigned conn_no, const cha
 
 /* ---- time --------------------------------------------------------------------------------------------- */
 
-/* A node answers before the deadline, if only that it could not. One that was silent for all of a call hangs,
- * and calls shorter than the patience, one after the other, would never find out. */
+/* A node answers before the deadline, if only that it could not. One that was silent since the call was sent
+ * hangs, and calls shorter than the patience, one after the other, would never find out. The connection goes
+ * as well when that is the only way to be rid of the rest of a long request. */
 static void client_note_silence(struct client_core *core, const struct client_call *call, uint64_t now_ms)
 {
     struct client_conn *conn = &core->conns[call->conn];
-    client_note(core, conn, slice_str("no answer in time"), false);
-    bool hangs = conn->state == CONN_UP && now_ms >= conn->heard_ms + CLIENT_PATIENCE_MIN_MS &&
-                 conn->heard_ms <= call->sent_ms;
-    if (hangs) {
+    bool hangs = conn->heard_ms <= call->sent_ms &&
+                 patience_is_spent(conn, call->deadline_ms - call->begun_ms, now_ms);
+    if (conn->state == CONN_UP && (hangs || patience_is_in_the_way(conn, call))) {
         client_leave(core, conn, now_ms);
         client_move(core, &conn->inflight, now_ms);
     }
 }
 
 /* The same of one that is silent about its clock, for which a write has waited. It may end any call. */
-static void client_note_no_clock(struct client_core *core, uint64_t now_ms)
+static void client_note_no_clock(struct client_core *core, uint64_t had_ms, uint64_t now_ms)
 {
     struct client_conn *conn = pool_home(core);
     if (conn != NULL && conn->state == CONN_GREETING && conn->has_greeted && !core->stopped &&
-        now_ms >= conn->heard_ms + CLIENT_PATIENCE_MIN_MS) {
+        patience_is_spent(conn, had_ms, now_ms)) {
         client_lost(core, conn, "does not answer", now_ms);
     }
 }
 
 static void client_expire(struct client_core *core, struct client_call *call, uint64_t now_ms)
 {
+    uint64_t had_ms = call->deadline_ms - call->begun_ms; /* the call is its caller's again before the end */
+    const char *why = "no answer in time";
     if (call->flying) {
+        why = patience_why_late(&core->conns[call->conn], call);
+        client_note(core, &core->conns[call->conn], slice_str(why), false);
         client_note_silence(core, call, now_ms);
     }
     if (!call->sent || !op_is_change(call->request.op)) {
@@ -460,23 +477,9 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
                  core->last);
         client_fail(core, call, DKV_UNKNOWN, text);
     } else {
-        client_lose(core, call, "no answer in time");
+        client_lose(core, call, why);
     }
-    client_note_no_clock(core, now_ms);
-}
-
-/* How long it may be silent. From the third node on that its oldest call is sent to, twice as long at each:
- * if all take so long, as with slow disks, no answer would ever be waited for. The third is reached in any
- * timeout. The only node is waited for until a call has ended in silence: a second copy would wait behind the
- * first. */
-static uint64_t client_patience(const struct client_core *core, const struct client_conn *conn)
-{
-    if (core->endpoint_count < 2 && conn->state == CONN_UP) {
-        return TIMEOUT_MS_MAX;
-    }
-    unsigned hung = list_empty(&conn->inflight) ? 0 : client_of_queue(conn->inflight.next)->hung;
-    unsigned doublings = hung == 0 ? 0 : hung - 1;
-    return core->patience_ms << (doublings < CLIENT_DOUBLINGS_MAX ? doublings : CLIENT_DOUBLINGS_MAX);
+    client_note_no_clock(core, had_ms, now_ms);
 }
 
 static void client_note_hang(struct client_conn *conn)
@@ -488,7 +491,7 @@ static void client_note_hang(struct client_conn *conn)
 
 static void client_watch(struct client_core *core, struct client_conn *conn, uint64_t now_ms)
 {
-    bool impatient = now_ms >= conn->heard_ms + client_patience(core, conn);
+    bool impatient = now_ms >= patience_end_ms(core, conn);
     switch (conn->state) {
     case CONN_NONE:
     case CONN_OVERDUE:
@@ -540,22 +543,6 @@ static void client_dial(struct client_core *core, uint64_t now_ms)
     }
 }
 
-/* A node that has no event for it takes all the time that it is given. */
-static bool client_is_poll(const struct request *req)
-{
-    return req->op == OP_WATCH && req->token.len > 0;
-}
-
-/* What the server may take: a little less than is left, so that its "not applied" still arrives; and a poll
- * must be back before its node seems to hang. */
-static uint32_t client_server_ms(const struct client_core *core, const struct request *req, uint64_t left_ms)
-{
-    uint64_t most = client_is_poll(req) ? core->patience_ms * 2 / 3 : TIMEOUT_MS_MAX;
-    uint64_t margin = left_ms / 8 < 250 ? left_ms / 8 : 250;
-    uint64_t ms = left_ms - margin;
-    return (uint32_t)(ms > most ? most : ms < 1 ? 1 : ms);
-}
-
 /* An id whose slot is free; there is one, as fewer than all are in flight. */
 static uint32_t client_new_id(struct client_core *core)
 {
@@ -571,7 +558,7 @@ static bool client_send_one(struct client_core *core, struct client_conn *conn, 
 {
     uint32_t id = client_new_id(core);
     struct request req = call->request;
-    req.timeout_ms = client_server_ms(core, &req, call->deadline_ms - now_ms);
+    req.timeout_ms = patience_server_ms(core, &req, call->deadline_ms - now_ms);
     identity_stamp(&core->identity, call, &conn->clock, now_ms, &req);
     native_put_request(&conn->out, id, &req);
     if (!buf_ok(&conn->out)) {
@@ -584,6 +571,7 @@ static bool client_send_one(struct client_core *core, struct client_conn *conn, 
     list_push(&conn->inflight, &call->queue);
     call->endpoint = &core->endpoints[conn->endpoint].at;
     call->message = id;
+    call->end = conn->taken + conn->out.len;
     call->conn = (unsigned)(conn - core->conns);
     call->flying = true;
     call->sent = true;
@@ -644,7 +632,7 @@ static uint64_t client_send(struct client_core *core, uint64_t now_ms)
     return ready_ms;
 }
 
-static uint64_t client_wake(struct client_core *core, uint64_t ready_ms)
+static uint64_t client_wake(struct client_core *core, uint64_t ready_ms, uint64_t now_ms)
 {
     uint64_t wake = ready_ms;
     if (!list_empty(&core->refused)) {
@@ -662,7 +650,7 @@ static uint64_t client_wake(struct client_core *core, uint64_t ready_ms)
                        conn->state == CONN_GREETING ||
                        (conn->state == CONN_UP && !list_empty(&conn->inflight));
         if (watched) {
-            wake = deadline_earlier(wake, conn->heard_ms + client_patience(core, conn));
+            wake = deadline_earlier(wake, patience_look_ms(core, conn, now_ms));
         }
     }
     return wake;
@@ -679,7 +667,11 @@ uint64_t client_core_tick(struct client_core *core, uint64_t now_ms)
     }
     while (!core->stopped && (item = core->order.next) != &core->order &&
            client_of_order(item)->deadline_ms <= now_ms) {
-        client_expire(core, client_of_order(item), now_ms);
+        struct client_call *call = client_of_order(item);
+        client_review_deadline(core, call);
+        if (call->deadline_ms <= now_ms) {
+            client_expire(core, call, now_ms);
+        }
     }
     for (unsigned i = 0; i < core->conn_count; i++) {
         client_watch(core, &core->conns[i], now_ms);
@@ -688,7 +680,7 @@ uint64_t client_core_tick(struct client_core *core, uint64_t now_ms)
     client_dial(core, now_ms);
     uint64_t ready_ms = client_send(core, now_ms);
     ready_ms = deadline_earlier(ready_ms, pool_hedge(core, now_ms));
-    return client_wake(core, ready_ms);
+    return client_wake(core, ready_ms, now_ms);
 }
 
 void client_core_output(struct client_core *core, unsigned conn_no, struct client_output *out)
@@ -699,6 +691,7 @@ void client_core_output(struct client_core *core, unsigned conn_no, struct clien
         .dial = conn->dial ? &core->endpoints[conn->endpoint].at : NULL,
         .send = &conn->out,
     };
+    conn->taken += conn->out.len;
     conn->hangup = false;
     conn->dial = false;
 }
@@ -707,10 +700,6 @@ void client_core_output(struct client_core *core, unsigned conn_no, struct clien
 
 void client_core_call(struct client_core *core, struct client_call *call, uint64_t now_ms)
 {
-    uint64_t timeout_ms = call->request.timeout_ms != 0 ? call->request.timeout_ms : core->timeout_ms;
-    if (client_is_poll(&call->request) && timeout_ms > CLIENT_POLL_MS_MAX) {
-        timeout_ms = CLIENT_POLL_MS_MAX;
-    }
     call->endpoint = NULL;
     call->attempts = 0;
     call->hung = 0;
@@ -719,7 +708,6 @@ void client_core_call(struct client_core *core, struct client_call *call, uint64
     call->in_doubt = false;
     call->not_before_ms = 0;
     call->begun_ms = now_ms;
-    call->deadline_ms = now_ms + timeout_ms;
     call->cost = call->request.key.len + call->request.value.len + call->request.from.len;
     core->last_is_answer = core->last_is_answer && !list_empty(&core->order); /* of calls still under way */
     client_put_in_order(core, call);
@@ -747,14 +735,12 @@ dkv_err client_core_init(struct client_core *core, const struct client_config *c
                          const struct client_seed *seed)
 {
     *core = (struct client_core){.timeout_ms = config->timeout_ms,
+                                 .patience_ms = patience_of(config->timeout_ms),
                                  .learn = config->learn,
                                  .listed = config->endpoint_count,
                                  .direct = config->direct,
                                  .rng = {.state = seed->jitter}};
     numbering_init(&core->identity, seed->identity);
-    uint64_t patience = config->timeout_ms / 3;
-    patience = patience > CLIENT_PATIENCE_MAX_MS ? CLIENT_PATIENCE_MAX_MS : patience;
-    core->patience_ms = patience < CLIENT_PATIENCE_MIN_MS ? CLIENT_PATIENCE_MIN_MS : patience;
     list_init(&core->refused);
     list_init(&core->waiting);
     list_init(&core->order);

@@ -1,8 +1,8 @@
 /* client.h - a client of the cluster: tries endpoints, keeps deadlines, repeats what cannot happen twice.
  *
- * The core (client.c, pool.c) is pure: it is told what connections do and says what to send where, so the
- * simulator can run it. client/uv.c is its transport on a libuv loop; client_call_wait() is the blocking face
- * of both.
+ * The core (client.c, pool.c, patience.c) is pure: it is told what connections do and says what to send
+ * where, so the simulator can run it. client/uv.c is its transport on a libuv loop; client_call_wait() is the
+ * blocking face of both.
  *
  * Every connection begins with a HELLO, and nothing else is sent before its answer: what listens on a wrong
  * port or belongs to another cluster never sees a write, so that failing over from it is no unknown outcome.
@@ -19,11 +19,12 @@
  * WRITE_LIFE_MS after a copy of which nobody knows was sent: the shard may forget it then. An endpoint that
  * leaves requests unanswered for a third of the timeout (2 s at most) is left for the next one: its reads
  * move, and its writes where they may be repeated. The only one is dialed anew when a call has ended so.
+ * That time does not count while a long request is still arriving there.
  *
  * A watch with a cursor is a poll: its node may wait for events for two thirds of that patience, which leaves
- * the last third for the way there and back. It ends after 6 s at most, whatever its timeout, as nothing is
- * lost by asking again. A watch for which a node has no room goes round the endpoints once before it ends as
- * DKV_LIMIT.
+ * the last third for the way there and back. It ends after three times the patience, as nothing is lost by
+ * asking again; only while answers are coming in it has all of its timeout. A watch for which a node has no
+ * room goes round the endpoints once before it ends as DKV_LIMIT.
  *
  * A client that is direct learns which node leads which shard, once answers have come by way of others a few
  * times, and asks that one first; what comes to nothing there goes on as above. A node that has refused one
@@ -60,8 +61,8 @@ typedef void (*client_cb)(struct client_call *call);
 
 struct client_call {
     /* in: what it points to is kept alive by the caller until cb. timeout_ms: of this call with all its
-     * retries, 0: as configured; the server is told what is left of it. id: zero, or the caller's own; until
-     * is the client's to set. */
+     * retries, 0: as configured, a poll may end sooner; the server is told what is left of it. id: zero,
+     * or the caller's own; until is the client's to set. */
     struct request request;
     struct reply reply; /* out: valid inside cb only; err DKV_UNAVAILABLE or DKV_UNKNOWN at the deadline */
     client_cb cb;       /* in */
@@ -79,7 +80,8 @@ struct client_call {
     bool met_busy;          /* private: it is long, and its last copy found the leader busy */
     bool flying;            /* private: a copy is on its way over a connection that stands, */
     uint32_t message;       /* private: by this number */
-    unsigned conn;          /* private: and over this one */
+    unsigned conn;          /* private: over this one, */
+    uint64_t end;           /* private: and it ends at this one of the bytes taken there */
     bool counts;            /* private: that copy has the identity */
     bool in_doubt;          /* private: of a copy sent before nobody knows what became, */
     uint64_t doubt_ms;      /* private: and it was sent then */

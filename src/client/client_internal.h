@@ -38,11 +38,12 @@
 #define CLIENT_ENDPOINTS_MAX   ((size_t)2 * NODES_MAX)    /* configured and learned */
 #define CLIENT_CONNS           (CLIENT_ENDPOINTS_MAX + 1) /* one to each endpoint, and one is being left */
 #define CLIENT_REPLY_BYTES_MAX (REQUEST_BYTES_MAX + SCAN_BYTES_MAX)
+#define CLIENT_TRIES           3u /* so many silent nodes fit into a timeout */
 #define CLIENT_PATIENCE_MIN_MS 20u
 #define CLIENT_PATIENCE_MAX_MS 2000u
-#define CLIENT_DOUBLINGS_MAX   4u    /* of that, for a call that hangs wherever it is sent */
-#define CLIENT_POLL_MS_MAX     6000u /* of a watch with a cursor: enough to try three nodes */
-#define CLIENT_GRACE_MS        200u  /* for a new home to greet, before others are tried, too */
+#define CLIENT_DOUBLINGS_MAX   4u   /* of that, for a call that hangs wherever it is sent */
+#define CLIENT_LOOKS           8u   /* in one patience, at how far a long request has come */
+#define CLIENT_GRACE_MS        200u /* for a new home to greet, before others are tried, too */
 #define CLIENT_WHY_BYTES       384u
 #define CLIENT_DETOURS         4u /* answers that came by way of another node, before it asks where to go */
 #define CLIENT_MAP_MS          5000u /* it does not ask more often */
@@ -68,9 +69,12 @@ struct client_conn {
     bool hangup; /* for output */
     size_t endpoint;
     uint64_t heard_ms; /* last sign of life, or when one was first expected */
+    uint64_t fed_ms;   /* when more of the oldest request had arrived, but not all */
     struct link inflight;
-    struct buf out; /* not yet taken by the transport */
-    struct buf in;  /* the beginning of an answer */
+    struct buf out;     /* not yet taken by the transport */
+    uint64_t taken;     /* bytes that were, over this and all connections before it in this place, */
+    uint64_t delivered; /* and how many of them are known to be no longer on their way */
+    struct buf in;      /* the beginning of an answer */
     struct node_clock clock;
     uint64_t greet_ms; /* from then on the clock is asked for again, before the next write */
     bool has_greeted;  /* so answers may come while it is */
@@ -129,7 +133,7 @@ struct client_core {
 struct client_output {
     bool hangup;
     const struct address *dial; /* NULL: nothing to dial; valid until the next event */
-    struct buf *send;           /* never NULL; the transport consumes or takes its content */
+    struct buf *send;           /* never NULL; the transport consumes or takes all of it, each time */
 };
 
 /* Random bytes, of which no two clients may have the same. */
@@ -159,10 +163,49 @@ void client_core_on_connected(struct client_core *core, unsigned conn, uint64_t 
 void client_core_on_bytes(struct client_core *core, unsigned conn, struct slice bytes, uint64_t now_ms);
 void client_core_on_closed(struct client_core *core, unsigned conn, const char *why, uint64_t now_ms);
 
+/* So many of the bytes that the transport has taken for a connection have not reached the other machine yet.
+ * To be said before a tick whose time has come. */
+void client_core_on_undelivered(struct client_core *core, unsigned conn, size_t bytes, uint64_t now_ms);
+
 /* Let time pass and decide what to do. Returns when to call again if nothing happens; UINT64_MAX: never.
  * There is output for the first conn_count connections only. */
 uint64_t client_core_tick(struct client_core *core, uint64_t now_ms);
 void client_core_output(struct client_core *core, unsigned conn, struct client_output *out);
+
+/* ---- patience.c: how long a node is waited for -------------------------------------------------------- */
+
+/* How long a connection may be silent, of a client with that timeout. */
+uint64_t patience_of(uint64_t timeout_ms);
+
+/* When a call ends, as things stand: at its timeout; a write in doubt when its shard may forget it; a poll
+ * when it could have tried CLIENT_TRIES nodes, unless an answer is coming in. */
+uint64_t patience_deadline_ms(const struct client_core *core, const struct client_call *call);
+
+/* What the server may take: a little less than is left, so that its "not applied" still arrives; and a poll
+ * must be back before its node seems to hang. */
+uint32_t patience_server_ms(const struct client_core *core, const struct request *req, uint64_t left_ms);
+
+/* So many of the bytes taken have arrived by now. */
+void patience_note_delivered(struct client_conn *conn, uint64_t delivered, uint64_t now_ms);
+
+/* Until when it may be silent. From the third node on that its oldest call is sent to, twice as long at each:
+ * if all take so long, as with slow disks, no answer would ever be waited for. A short call reaches the third
+ * in any timeout. The only node is waited for until a call has ended in silence: a second copy would wait
+ * behind the first. */
+uint64_t patience_end_ms(const struct client_core *core, const struct client_conn *conn);
+
+/* When to look at it again: then, or sooner while a long request is on its way. */
+uint64_t patience_look_ms(const struct client_core *core, const struct client_conn *conn, uint64_t now_ms);
+
+/* Whether it has been silent for half the time of a call that had so much and is over. Less tells nothing:
+ * a call that first waited for a greeting may have had no round trip left. */
+bool patience_is_spent(const struct client_conn *conn, uint64_t had_ms, uint64_t now_ms);
+
+/* Whether so much of a call in flight there has yet to arrive that it holds up those that follow. */
+bool patience_is_in_the_way(const struct client_conn *conn, const struct client_call *call);
+
+/* In a few words, static, how far a call in flight there has come by its deadline. */
+const char *patience_why_late(const struct client_conn *conn, const struct client_call *call);
 
 /* ---- pool.c: which connection takes a call ------------------------------------------------------------ */
 

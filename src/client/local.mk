@@ -6,6 +6,7 @@ libclient_a_SOURCES = \
 	src/client/dkv.c src/client/dkv_ask.c src/client/dkv_internal.h src/client/dkv_take.c include/dkv.h \
 	src/client/hello.c src/client/hello.h \
 	src/client/identity.c src/client/identity.h \
+	src/client/patience.c \
 	src/client/pool.c \
 	src/client/route.c src/client/route.h \
 	src/client/uv.c src/client/uv_internal.h \

@@ -53,14 +53,25 @@ static void client_carry_out(struct client *c, unsigned conn)
 static void client_on_timer(uv_timer_t *timer)
 {
     struct client *c = timer->data;
-    c->armed_ms = UINT64_MAX;
+    c->armed_ms = 0;
     client_touch(c);
+}
+
+/* The time has come for which the timer was set, even if that stood still while the machine slept. */
+static void client_on_time(struct client *c, uint64_t now_ms)
+{
+    c->armed_ms = UINT64_MAX;
+    for (unsigned i = 0; i < c->core.conn_count; i++) {
+        if (c->sockets[i] != NULL) {
+            client_core_on_undelivered(&c->core, i, socket_undelivered(c->sockets[i]), now_ms);
+        }
+    }
 }
 
 /* A timer that fires too early costs a tick, one that is moved at every request costs more. */
 static void client_arm(struct client *c, uint64_t wake_ms, uint64_t now_ms)
 {
-    if (wake_ms < c->armed_ms || c->armed_ms < now_ms) { /* the timer stood still while the machine slept */
+    if (wake_ms < c->armed_ms) {
         c->armed_ms = wake_ms;
         uv_update_time(c->loop);
         uv_timer_start(&c->timer, client_on_timer, wake_ms > now_ms ? wake_ms - now_ms : 0, 0);
@@ -88,6 +99,9 @@ static void client_on_turn(uv_idle_t *turn)
     while (uv_is_active((uv_handle_t *)turn)) { /* what happens meanwhile begins it anew */
         uv_idle_stop(turn);
         uint64_t now_ms = client_now_ms();
+        if (now_ms >= c->armed_ms) {
+            client_on_time(c, now_ms);
+        }
         uint64_t wake_ms = client_core_tick(&c->core, now_ms);
         for (unsigned i = 0; i < c->core.conn_count && !c->closing; i++) {
             client_carry_out(c, i);

@@ -17,6 +17,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -56,6 +57,15 @@ static void socket_close(struct client_socket *s)
     s->closing = true;
 }
 
+/* The kernel would go on sending it, and take a narrow link from the next copy. */
+static void socket_discard_long_rest(const struct client_socket *s)
+{
+    static const struct linger reset = {.l_onoff = 1, .l_linger = 0};
+    if (socket_undelivered(s) > SHORT_BYTES) {
+        setsockopt(s->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    }
+}
+
 void socket_drop(struct client_socket *s)
 {
     s->client->sockets[s->conn] = NULL;
@@ -64,6 +74,7 @@ void socket_drop(struct client_socket *s)
         lookup_cancel(s->lookup);
     }
     if (s->fd >= 0) {
+        socket_discard_long_rest(s);
         socket_close(s);
     } else if (!s->closing) {
         socket_free(s);
@@ -128,6 +139,15 @@ void socket_send(struct client_socket *s, struct buf *data)
     } else {
         buf_reset(data);
     }
+}
+
+size_t socket_undelivered(const struct client_socket *s)
+{
+    int in_kernel = 0;
+    if (s->connected && ioctl(s->fd, TIOCOUTQ, &in_kernel) < 0) {
+        in_kernel = 0; /* what it has taken counts as delivered */
+    }
+    return (size_t)in_kernel + (s->unsent.len > 0 ? s->unsent.len - s->sent : 0);
 }
 
 /* The kernel takes more. False: the connection broke. */

@@ -144,6 +144,8 @@ static void watch_ask(struct watching *w)
 {
     uint64_t begun_us = session_now_us();
     w->req.token = buf_slice(&w->encoded);
+    /* A poll takes so long only while its answer is coming in; and there is no way past a long event. */
+    w->req.timeout_ms = w->req.token.len > 0 ? TIMEOUT_MS_MAX : 0;
     w->call = (struct client_call){.request = w->req, .cb = watch_on_reply};
     w->done = false;
     client_call(session_client(w->ctl), &w->call);

@@ -41,6 +41,8 @@
  * evidence of his own denies it for as long as he hears the leader. */
 #include "repl/core_internal.h"
 
+#include "base/deadline.h"
+
 #define EARLY_RANK_MS   15u /* between one voter's time and the next one's: most elections take less */
 #define EARLY_JITTER_MS 5u
 #define EARLY_PATIENCE  3u
@@ -143,7 +145,7 @@ uint64_t core_early_deadline(const struct core *c)
     if (c->early.at_ms == UINT64_MAX || c->installing || c->raft.last_stored != core_last(c)) {
         return UINT64_MAX;
     }
-    return c->early.at_ms > c->vacancy.calm_ms ? c->early.at_ms : c->vacancy.calm_ms;
+    return deadline_later(c->early.at_ms, c->vacancy.calm_ms);
 }
 
 void guard_early(struct core *c)

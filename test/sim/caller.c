@@ -120,6 +120,15 @@ static void caller_carry_out(struct caller *c, unsigned conn)
     }
 }
 
+static void caller_tell_undelivered(struct caller *c)
+{
+    for (unsigned conn = 0; conn < c->core.conn_count; conn++) {
+        if (c->streams[conn] != NULL) {
+            client_core_on_undelivered(&c->core, conn, c->streams[conn]->unsent, c->world->now_ms);
+        }
+    }
+}
+
 void caller_call(struct caller *c, struct client_call *call)
 {
     c->dirty = true;
@@ -130,6 +139,7 @@ void caller_turn(struct caller *c)
 {
     for (int i = 0; i < TICKS_MAX && (c->dirty || c->world->now_ms >= c->wake_ms); i++) {
         c->dirty = false;
+        caller_tell_undelivered(c);
         c->wake_ms = client_core_tick(&c->core, c->world->now_ms);
         for (unsigned conn = 0; conn < c->core.conn_count; conn++) {
             caller_carry_out(c, conn);
