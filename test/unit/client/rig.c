@@ -53,6 +53,12 @@ void rig_fini(struct rig *r)
     client_core_fini(&r->core);
 }
 
+void rig_call(struct rig *r, struct probe *p, struct request request)
+{
+    *p = (struct probe){.call = {.request = request, .cb = probe_on_reply}};
+    client_core_call(&r->core, &p->call, r->now_ms);
+}
+
 static void rig_take_request(struct rig *r, unsigned conn, struct slice message)
 {
     uint32_t id = 0;

@@ -59,6 +59,9 @@ void rig_init(struct rig *r, size_t endpoint_count, bool learn);
 void rig_init_direct(struct rig *r, size_t endpoint_count, bool learn);
 void rig_fini(struct rig *r);
 
+/* Begin a call for that request; the probe is set anew. */
+void rig_call(struct rig *r, struct probe *p, struct request request);
+
 /* One tick, and carry out what the core wants. */
 void rig_tick(struct rig *r);
 

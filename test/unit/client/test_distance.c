@@ -7,17 +7,11 @@
 static struct rig rig;
 static struct probe probe;
 
-static void start(struct probe *p, struct request request)
-{
-    *p = (struct probe){.call = {.request = request, .cb = probe_on_reply}};
-    client_core_call(&rig.core, &p->call, rig.now_ms);
-}
-
 static void begin(size_t endpoints, struct request request)
 {
     rig_init(&rig, endpoints, false);
     rig.knows_once = true; /* older nodes have no watches */
-    start(&probe, request);
+    rig_call(&rig, &probe, request);
 }
 
 static void begin_poll(size_t endpoints, uint32_t timeout_ms)
@@ -119,7 +113,7 @@ static void begin_short_write_after_rest(uint32_t timeout_ms)
     ck_assert(rig_until_request(&rig));
     rig_answer(&rig, &rig.last, DKV_OK);
     rig_pass(&rig, CLIENT_CLOCK_MS);
-    start(&probe, (struct request){.op = OP_PUT, .key = slice_str("k"), .timeout_ms = timeout_ms});
+    rig_call(&rig, &probe, (struct request){.op = OP_PUT, .key = slice_str("k"), .timeout_ms = timeout_ms});
 }
 
 /* As the renewal of a short lease: the greeting takes one round trip, and no second one is left. */
@@ -186,7 +180,7 @@ START_TEST(a_call_that_ends_behind_a_long_request_does_not_cut_that_off)
     struct probe behind;
     begin_with_identity(long_put());
     struct rig_sent put = rig.last;
-    start(&behind, (struct request){.op = OP_GET, .key = slice_str("k")});
+    rig_call(&rig, &behind, (struct request){.op = OP_GET, .key = slice_str("k")});
     rig_tick(&rig);
     trickle(long_put().value.len, 0);
     ck_assert(behind.fired == 1 && behind.err == DKV_UNAVAILABLE);
@@ -239,7 +233,7 @@ START_TEST(a_later_request_that_arrives_is_no_sign_of_life)
 {
     struct probe later;
     begin_with_identity(long_put());
-    start(&later, long_put());
+    rig_call(&rig, &later, long_put());
     rig_tick(&rig);
     ck_assert_uint_eq(rig.requests, 2);
     ck_assert_uint_eq(trickle(long_put().value.len, 0), rig.core.patience_ms);

@@ -12,9 +12,9 @@
 
 static void probe_start(struct rig *r, struct probe *p, const struct request *req)
 {
-    *p = (struct probe){.call = {.request = *req, .cb = probe_on_reply}};
-    p->call.request.key = slice_str("key");
-    client_core_call(&r->core, &p->call, r->now_ms);
+    struct request keyed = *req;
+    keyed.key = slice_str("key");
+    rig_call(r, p, keyed);
 }
 
 static void probe_put(struct rig *r, struct probe *p, uint32_t timeout_ms)
