@@ -438,11 +438,11 @@ void client_core_on_closed(struct client_core *core, unsigned conn_no, const cha
 /* A node answers before the deadline, if only that it could not. One that was silent since the call was sent
  * hangs, and calls shorter than the patience, one after the other, would never find out. The connection goes
  * as well when that is the only way to be rid of the rest of a long request. */
-static void client_note_silence(struct client_core *core, const struct client_call *call, uint64_t now_ms)
+static void client_note_silence(struct client_core *core, const struct client_call *call, uint64_t had_ms,
+                                uint64_t now_ms)
 {
     struct client_conn *conn = &core->conns[call->conn];
-    bool hangs = conn->heard_ms <= call->sent_ms &&
-                 patience_is_spent(conn, call->deadline_ms - call->begun_ms, now_ms);
+    bool hangs = conn->heard_ms <= call->sent_ms && patience_is_spent(conn, had_ms, now_ms);
     if (conn->state == CONN_UP && (hangs || patience_is_in_the_way(conn, call))) {
         client_leave(core, conn, now_ms);
         client_move(core, &conn->inflight, now_ms);
@@ -466,7 +466,7 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
     if (call->flying) {
         why = patience_why_late(&core->conns[call->conn], call);
         client_note(core, &core->conns[call->conn], slice_str(why), false);
-        client_note_silence(core, call, now_ms);
+        client_note_silence(core, call, had_ms, now_ms);
     }
     if (!call->sent || !op_is_change(call->request.op)) {
         client_fail(core, call, DKV_UNAVAILABLE,

@@ -57,10 +57,8 @@ static void client_on_timer(uv_timer_t *timer)
     client_touch(c);
 }
 
-/* The time has come for which the timer was set, even if that stood still while the machine slept. */
-static void client_on_time(struct client *c, uint64_t now_ms)
+static void client_tell_undelivered(struct client *c, uint64_t now_ms)
 {
-    c->armed_ms = UINT64_MAX;
     for (unsigned i = 0; i < c->core.conn_count; i++) {
         if (c->sockets[i] != NULL) {
             client_core_on_undelivered(&c->core, i, socket_undelivered(c->sockets[i]), now_ms);
@@ -99,8 +97,9 @@ static void client_on_turn(uv_idle_t *turn)
     while (uv_is_active((uv_handle_t *)turn)) { /* what happens meanwhile begins it anew */
         uv_idle_stop(turn);
         uint64_t now_ms = client_now_ms();
-        if (now_ms >= c->armed_ms) {
-            client_on_time(c, now_ms);
+        if (now_ms >= c->armed_ms) { /* even if the timer stood still while the machine slept */
+            c->armed_ms = UINT64_MAX;
+            client_tell_undelivered(c, now_ms);
         }
         uint64_t wake_ms = client_core_tick(&c->core, now_ms);
         for (unsigned i = 0; i < c->core.conn_count && !c->closing; i++) {

@@ -31,7 +31,6 @@ struct restore;
 struct restore_slot {
     struct client_call call;
     struct restore *restore;
-    bool busy;
     struct window_place place;
     struct buf text;  /* key, then value */
     struct buf token; /* the session that its request carries */
@@ -78,7 +77,6 @@ static void restore_on_answer(struct client_call *call)
     seen_take(r->ctl, &call->request, &call->reply);
     session_trace(r->ctl, call, slot->place.begun_us);
     uv_stop(session_loop(r->ctl)); /* this may be a deadline, before the loop waits */
-    slot->busy = false;
     window_leave(&r->window, &slot->place, call->reply.err, session_now_us());
     if (call->reply.err == DKV_OK) {
         r->stored++;
@@ -96,7 +94,7 @@ static struct restore_slot *restore_find_slot(struct restore *r, size_t bytes)
         return NULL;
     }
     for (unsigned i = 0; i < RESTORE_SLOTS; i++) {
-        if (!r->slots[i].busy) {
+        if (!window_is_taken(&r->slots[i].place)) {
             return &r->slots[i];
         }
     }
@@ -112,7 +110,6 @@ static bool restore_send(struct restore *r, struct restore_slot *slot, const str
         return false;
     }
     slot->restore = r;
-    slot->busy = true;
     slot->call = (struct client_call){
         .request = {.op = OP_PUT,
                     .key = slice_of(slot->text.data, key->key.len),
@@ -164,7 +161,7 @@ static bool restore_on_interrupt(void *ctx)
 {
     struct restore *r = ctx;
     for (unsigned i = 0; i < RESTORE_SLOTS; i++) {
-        r->unknown += r->slots[i].busy && r->slots[i].call.sent;
+        r->unknown += window_is_taken(&r->slots[i].place) && r->slots[i].call.sent;
     }
     progress_wipe(&r->progress);
     restore_tell_stop(r);

@@ -165,10 +165,11 @@ static bool import_on_interrupt(void *ctx)
     bool at_risk = false;
     for (unsigned i = 0; i < m->part_count; i++) {
         const struct part *p = &m->parts[i];
-        bool sent = p->busy && p->call.sent;
-        r->unknown += sent ? p->n : 0;
-        r->failed += p->busy && !sent ? p->n : 0;
-        at_risk = at_risk || sent;
+        if (window_is_taken(&p->place)) {
+            r->unknown += p->call.sent ? p->n : 0;
+            r->failed += p->call.sent ? 0 : p->n;
+            at_risk = at_risk || p->call.sent;
+        }
     }
     r->lines = import_last_line(m);
     r->stopped = true;

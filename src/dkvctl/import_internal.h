@@ -19,7 +19,6 @@ struct import;
 struct part {
     struct client_call call;
     struct import *import;
-    bool busy;        /* in flight */
     uint32_t n;       /* lines */
     uint64_t *lines;  /* owned: their numbers */
     uint64_t *hashes; /* owned: of their keys, ascending when it is sealed */

@@ -98,7 +98,6 @@ static void import_on_answer(struct client_call *call)
             import_take_rest(m, p, told, &lost);
         }
     }
-    p->busy = false;
     window_leave(&m->window, &p->place, call->reply.err, session_now_us());
 }
 
@@ -132,7 +131,7 @@ static struct part *import_open(struct import *m)
 {
     for (unsigned i = 0; i < m->part_count; i++) {
         struct part *p = &m->parts[i];
-        if (!p->busy) {
+        if (!window_is_taken(&p->place)) {
             p->n = 0;
             p->call = (struct client_call){.cb = import_on_answer};
             buf_reset(&p->text);
@@ -206,14 +205,13 @@ bool import_send(struct import *m)
         return false;
     }
     for (unsigned i = 0; i < m->part_count; i++) {
-        if (m->parts[i].busy && part_overlaps(&m->parts[i], p)) {
+        if (window_is_taken(&m->parts[i].place) && part_overlaps(&m->parts[i], p)) {
             return false;
         }
     }
     m->open = NULL;
     m->sealed = false;
     window_enter(&m->window, &p->place, p->text.len, now_us);
-    p->busy = true;
     p->call.request.timeout_ms = (uint32_t)m->ctl->timeout_ms;
     if (p->call.request.op == OP_MPUT) { /* a put each would have a shard remember too many of one client */
         session_identify(m->ctl, &p->call.request);

@@ -35,6 +35,11 @@ void window_enter(struct window *w, struct window_place *place, size_t bytes, ui
     w->flying += bytes;
 }
 
+bool window_is_taken(const struct window_place *place)
+{
+    return !list_empty(&place->link);
+}
+
 static void window_resize(struct window *w, const struct window_place *place, uint64_t now_us)
 {
     size_t bytes = place->bytes;

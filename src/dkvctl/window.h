@@ -43,6 +43,9 @@ bool window_has_room(const struct window *w, size_t bytes, uint64_t now_us);
 /* It is sent. */
 void window_enter(struct window *w, struct window_place *place, size_t bytes, uint64_t now_us);
 
+/* From then until it leaves. Not so of a place that is all zero. */
+bool window_is_taken(const struct window_place *place);
+
 /* It has ended so. DKV_UNAVAILABLE tells nothing of the link, and leaves the size as it is. */
 void window_leave(struct window *w, struct window_place *place, dkv_err err, uint64_t now_us);
 
