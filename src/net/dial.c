@@ -154,6 +154,7 @@ static void dial_on_connect(uv_connect_t *req, int status)
         dial_next(d);
         return;
     }
+    tcp_limit_unsent(d->tcp);
     d->tcp = NULL; /* the callee's now */
     dial_finish(d, s);
 }

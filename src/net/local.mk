@@ -8,6 +8,8 @@ libnet_a_SOURCES = \
 	src/net/lockfile.c \
 	src/net/lockfile.h \
 	src/net/loop.c \
+	src/net/lowat.c \
+	src/net/lowat.h \
 	src/net/net.h \
 	src/net/net_internal.h \
 	src/net/process.c \

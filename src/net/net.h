@@ -83,8 +83,8 @@ void net_web_close(struct net_web *w, void (*cb)(void *ctx), void *ctx);
 
 /* Connect; the callback fires once. A name counts as refused if all of its addresses to which there is a
  * route refuse. Each address has timeout_ms; names are resolved off the loop, in whatever time that takes.
- * The stream breaks when the other end takes none of what is sent for LINK_STALL_MS. DKV_NO_MEMORY: the
- * callback never fires. */
+ * The stream breaks when the other end takes none of what is sent for LINK_STALL_MS, and the kernel takes
+ * little more of it than it can send (lowat.h). DKV_NO_MEMORY: the callback never fires. */
 typedef void (*net_dial_cb)(void *ctx, struct dial_result result);
 dkv_err net_dial(struct net *n, const struct address *to, uint64_t timeout_ms, net_dial_cb cb,
                  void *ctx) MUST_CHECK;

@@ -105,8 +105,11 @@ uv_tcp_t *tcp_handle(struct tcp *t);
 int tcp_connect(struct tcp *t, const struct sockaddr *to, uv_connect_cb cb, void *data);
 
 /* The connection breaks when the other end takes none of what is sent for stall_ms, which only the kernel can
- * see: it holds megabytes. Where the kernel cannot be told so, it is noticed later. */
+ * see: it may hold all of it. Where the kernel cannot be told so, it is noticed later. */
 void tcp_limit_stall(int fd, unsigned stall_ms);
+
+/* The kernel is to hold no more unsent than the link carries soon (lowat.h). */
+void tcp_limit_unsent(struct tcp *t);
 
 /* The handle is connected: give it its options and name and begin to read. stall_ms is as above; after
  * probe_s of silence the kernel sends something itself. The stream is ready to be handed over to an owner,

@@ -15,9 +15,12 @@
 #include "net/net_internal.h"
 
 #include "base/mem.h"
+#include "net/lowat.h"
 
+#include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 
 /* So many looks in a row must find that nothing has left. One would not do: if the loop has stood still, its
  * timers come before its sockets, and nothing could leave. */
@@ -45,7 +48,8 @@ struct tcp {
     enum tcp_state state;
     uv_tcp_t handle;
     uv_connect_t connect;
-    dkv_err err; /* what on_close will say */
+    dkv_err err;    /* what on_close will say */
+    uint32_t lowat; /* lowat.h; 0: the kernel holds what it likes */
 
     /* lingering */
     struct link link; /* in net->lingering */
@@ -62,6 +66,7 @@ struct tcp_write {
     uv_write_t req;
     struct buf data;
     size_t bytes; /* the part of data that is still to go */
+    uint64_t begun_ms;
 };
 
 static void tcp_move(struct tcp *t, enum tcp_state to)
@@ -78,6 +83,13 @@ uv_tcp_t *tcp_handle(struct tcp *t)
 static struct tcp *tcp_of(struct stream *s)
 {
     return CONTAINER(s, struct tcp, stream);
+}
+
+/* -1: it has no socket, which any call on it tells. */
+static int tcp_fd(const struct tcp *t)
+{
+    int fd = -1;
+    return uv_fileno((const uv_handle_t *)&t->handle, &fd) == 0 ? fd : -1;
 }
 
 static void tcp_on_closed(uv_handle_t *handle)
@@ -194,11 +206,28 @@ static void tcp_linger(struct tcp *t, dkv_err err)
     }
 }
 
+/* A kernel that cannot be told holds more. */
+static void tcp_set_lowat(struct tcp *t, uint32_t bytes)
+{
+    t->lowat = bytes;
+    (void)setsockopt(tcp_fd(t), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
+static void tcp_fit_lowat(struct tcp *t, const struct tcp_write *w)
+{
+    int held = 0; /* one that does not tell is left alone in the end */
+    (void)ioctl(tcp_fd(t), SIOCOUTQNSD, &held);
+    tcp_set_lowat(t, lowat_next(t->lowat, w->bytes, uv_now(&t->net->loop) - w->begun_ms, (size_t)held));
+}
+
 static void tcp_on_written(uv_write_t *req, int status)
 {
     struct tcp_write *w = CONTAINER(req, struct tcp_write, req);
     struct tcp *t = w->req.handle->data;
     t->stream.unsent -= w->bytes;
+    if (status == 0 && t->lowat != 0) {
+        tcp_fit_lowat(t, w);
+    }
     buf_fini(&w->data);
     mem_free(w);
     if (status < 0) {
@@ -216,6 +245,7 @@ static int tcp_write_rest(struct tcp *t, struct buf *data, size_t from)
         return UV_ENOMEM;
     }
     w->bytes = data->len - from;
+    w->begun_ms = uv_now(&t->net->loop);
     if (w->bytes < from) { /* or a few unsent bytes would keep much memory that nobody counts */
         buf_put(&w->data, slice_of(data->data + from, w->bytes));
         from = 0;
@@ -339,9 +369,7 @@ static uint64_t tcp_rtt_us(struct stream *s)
     const struct tcp *t = tcp_of(s);
     struct tcp_info info = {0};
     socklen_t len = sizeof info;
-    int fd = -1;
-    bool known = t->state == TCP_STATE_OPEN && uv_fileno((const uv_handle_t *)&t->handle, &fd) == 0 &&
-                 getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0;
+    bool known = t->state == TCP_STATE_OPEN && getsockopt(tcp_fd(t), IPPROTO_TCP, TCP_INFO, &info, &len) == 0;
     return known ? info.tcpi_rtt : 0;
 }
 
@@ -369,11 +397,10 @@ struct tcp *tcp_new(struct net *n)
 int tcp_connect(struct tcp *t, const struct sockaddr *to, uv_connect_cb cb, void *data)
 {
     static const int on = 1;
-    int fd = -1;
     t->connect.data = data;
     int rc = uv_tcp_connect(&t->connect, &t->handle, to, cb);
-    if (rc == 0 && uv_fileno((const uv_handle_t *)&t->handle, &fd) == 0) {
-        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (rc == 0) {
+        (void)setsockopt(tcp_fd(t), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     }
     return rc;
 }
@@ -399,11 +426,15 @@ void tcp_limit_stall(int fd, unsigned stall_ms)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stall_ms, sizeof stall_ms);
 }
 
+void tcp_limit_unsent(struct tcp *t)
+{
+    tcp_set_lowat(t, LOWAT_BYTES_MIN);
+}
+
 int tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream **out)
 {
     struct sockaddr_storage peer = {0};
     int len = sizeof peer;
-    uv_os_fd_t fd;
     int rc = uv_tcp_getpeername(&t->handle, (struct sockaddr *)&peer, &len);
     if (rc == 0) {
         tcp_format_peer((const struct sockaddr *)&peer, t->stream.peer, sizeof t->stream.peer);
@@ -413,10 +444,7 @@ int tcp_start(struct tcp *t, unsigned stall_ms, unsigned probe_s, struct stream 
         rc = uv_tcp_keepalive(&t->handle, 1, probe_s);
     }
     if (rc == 0) {
-        rc = uv_fileno((uv_handle_t *)&t->handle, &fd);
-    }
-    if (rc == 0) {
-        tcp_limit_stall(fd, stall_ms);
+        tcp_limit_stall(tcp_fd(t), stall_ms);
         rc = uv_read_start((uv_stream_t *)&t->handle, tcp_on_alloc, tcp_on_read);
     }
     if (rc == 0) {

@@ -45,6 +45,7 @@ struct accepted {
     uint64_t give_up_ms;
     struct stream *stream; /* NULL: gone */
     struct buf input;      /* the beginning of a frame */
+    struct buf fragments;  /* the beginning of a long body */
     bool deaf;             /* in the call that brought HELLO: nothing may follow it before the answer */
     struct peer_identity who;
     struct dialed *from; /* NULL until HELLO, and of a stranger */
@@ -86,6 +87,7 @@ static void accepted_free(struct accepted *a)
 {
     list_remove(&a->link);
     buf_fini(&a->input);
+    buf_fini(&a->fragments);
     mem_free(a);
 }
 
@@ -211,16 +213,24 @@ static void accepted_on_hello(struct accepted *a, const struct frame *f)
     p->config.on_hello(p->config.ctx, &a->who, &a->handshake);
 }
 
+static void accepted_hand_up(struct accepted *a, struct frame f)
+{
+    struct peers *p = a->peers;
+    dkv_err err = frame_join(&a->fragments, &f);
+    if (err == DKV_OK && f.kind != FRAME_ALIVE) {
+        p->config.on_frame(p->config.ctx, a->from->node, &f);
+    } else if (err != DKV_OK && err != DKV_MORE) {
+        accepted_refuse(a, err_text(err));
+    }
+}
+
 static bool accepted_on_frame(void *side, const struct frame *f)
 {
     struct accepted *a = side;
-    struct peers *p = a->peers;
     if (a->state == ACCEPTED_SILENT && f->kind == FRAME_HELLO) {
         accepted_on_hello(a, f);
     } else if (a->state == ACCEPTED_WELCOMED && !a->deaf && f->kind >= FRAME_RAFT) {
-        if (f->kind != FRAME_ALIVE) {
-            p->config.on_frame(p->config.ctx, a->from->node, f);
-        }
+        accepted_hand_up(a, *f);
     } else {
         accepted_refuse(a, "unexpected frame on an accepted connection");
     }
@@ -234,7 +244,7 @@ static void accepted_on_data(struct stream *s, struct slice bytes)
         return;
     }
     if (a->state == ACCEPTED_WELCOMED) {
-        dialed_hear(a->from); /* a part of a frame will do: on a slow link a long one takes seconds */
+        dialed_hear(a->from); /* a part of a frame will do: an older program's may take seconds */
     }
     dkv_err err = peers_input(&a->input, bytes, accepted_on_frame, a);
     if (a->state == ACCEPTED_CLOSING) {

@@ -144,6 +144,13 @@ static void dialed_note_change(struct dialed *d, uint64_t boot)
     }
 }
 
+/* Of ALIVE, and of fragments. */
+static bool dialed_both_know(const struct dialed *d)
+{
+    return d->identity.feature_level >= FRAME_ALIVE_LEVEL &&
+           d->peers->self.feature_level >= FRAME_ALIVE_LEVEL;
+}
+
 void dialed_meet(struct dialed *d, const struct peer_identity *who)
 {
     if (d->has_identity && d->identity.boot != who->boot) {
@@ -153,6 +160,7 @@ void dialed_meet(struct dialed *d, const struct peer_identity *who)
     d->has_identity = true;
     d->dead = false;
     d->identity = *who;
+    d->queue.splits = dialed_both_know(d);
 }
 
 /* Not at each time the link comes up: one that comes and goes is dialed no faster than before. */
@@ -350,9 +358,7 @@ void dialed_tick(struct dialed *d)
 uint64_t dialed_deadline(const struct dialed *d)
 {
     if (d->state == DIALED_UP) {
-        bool both_know = d->identity.feature_level >= FRAME_ALIVE_LEVEL &&
-                         d->peers->self.feature_level >= FRAME_ALIVE_LEVEL;
-        return both_know ? d->at_ms : UINT64_MAX;
+        return dialed_both_know(d) ? d->at_ms : UINT64_MAX;
     }
     return d->state == DIALED_IDLE || d->state == DIALED_GREETING ? d->at_ms : UINT64_MAX;
 }

@@ -8,16 +8,17 @@
 #define FRAME_VERSION      1
 #define FRAME_LENGTH_BYTES 4u
 #define FRAME_CRC_BYTES    4u
-#define FRAME_LENGTH_MIN   16u /* of an empty body: version, kind, flags, id, checksum */
+#define FRAME_LENGTH_MIN   (FRAME_ENVELOPE_BYTES - FRAME_LENGTH_BYTES) /* of an empty body */
+#define FRAME_BODY_MAX     (FRAME_BYTES_MAX - FRAME_LENGTH_MIN)
 
 void frame_encode(const struct frame *f, struct buf *out)
 {
-    ensure(f->body.len <= FRAME_BYTES_MAX - FRAME_LENGTH_MIN);
+    ensure(f->body.len <= FRAME_BODY_MAX);
     size_t begin = out->len;
     buf_put_u32(out, (uint32_t)(FRAME_LENGTH_MIN + f->body.len));
     buf_put_u8(out, FRAME_VERSION);
     buf_put_u8(out, (uint8_t)f->kind);
-    buf_put_u16(out, 0);
+    buf_put_u16(out, (uint16_t)f->part);
     buf_put_u64(out, f->id);
     buf_put(out, f->body);
     if (buf_ok(out)) {
@@ -73,9 +74,34 @@ dkv_err frame_decode(struct slice in, size_t *used, struct frame *out)
     if (!reader_ok(&r) || crc != crc32c(slice_of(in.data, covered))) {
         return DKV_MALFORMED;
     }
-    if (flags != 0) {
+    if (flags > FRAME_LAST_FRAGMENT) {
         return DKV_UNSUPPORTED; /* they may change what the body means */
     }
+    if (flags != FRAME_WHOLE && out->kind < FRAME_RAFT) {
+        return DKV_MALFORMED;
+    }
+    out->part = (enum frame_part)flags;
     *used = FRAME_LENGTH_BYTES + length;
+    return DKV_OK;
+}
+
+dkv_err frame_join(struct buf *fragments, struct frame *f)
+{
+    if (f->part == FRAME_WHOLE) {
+        return DKV_OK;
+    }
+    if (fragments->len + f->body.len > FRAME_BODY_MAX) {
+        return DKV_TOO_LARGE;
+    }
+    buf_put(fragments, f->body);
+    if (!buf_ok(fragments)) {
+        return DKV_NO_MEMORY;
+    }
+    if (f->part == FRAME_FRAGMENT) {
+        return DKV_MORE;
+    }
+    f->part = FRAME_WHOLE;
+    f->body = buf_slice(fragments);
+    buf_reset(fragments);
     return DKV_OK;
 }

@@ -29,10 +29,20 @@ enum frame_kind {
     FRAME_ALIVE = 17,      /* no body: the sender runs */
 };
 
-#define FRAME_ALIVE_LEVEL 3u /* programs of a lower feature level do not know it */
+/* Its flags. Long bulk goes in fragments, with urgent frames between them, as a message of WebSocket does
+ * around control frames (RFC 6455, section 5.4). */
+enum frame_part {
+    FRAME_WHOLE = 0,
+    FRAME_FRAGMENT = 1,      /* more of this body follows */
+    FRAME_LAST_FRAGMENT = 2, /* its kind and id are those of the whole */
+};
+
+#define FRAME_ALIVE_LEVEL    3u  /* programs of a lower feature level know neither ALIVE nor fragments */
+#define FRAME_ENVELOPE_BYTES 20u /* all but the body */
 
 struct frame {
     enum frame_kind kind;
+    enum frame_part part;
     uint64_t id;       /* pairs an answer with its question, or numbers a FETCH; else 0 */
     struct slice body; /* decoding: points into the input */
 };
@@ -41,8 +51,14 @@ struct frame {
 void frame_encode(const struct frame *f, struct buf *out);
 
 /* Take one frame from the front of in: *used bytes of it. DKV_MORE: not whole yet. DKV_TOO_LARGE: a length
- * over FRAME_BYTES_MAX, told from the first four bytes. DKV_UNSUPPORTED: another version. DKV_MALFORMED: too
- * short, bad checksum, unknown kind. After any but DKV_OK and DKV_MORE the connection is lost. */
+ * over FRAME_BYTES_MAX, told from the first four bytes. DKV_UNSUPPORTED: another version, unknown flags.
+ * DKV_MALFORMED: too short, bad checksum, unknown kind, a fragment of a greeting. After any but DKV_OK and
+ * DKV_MORE the connection is lost. */
 dkv_err frame_decode(struct slice in, size_t *used, struct frame *out) MUST_CHECK;
+
+/* Of each frame of a connection, in their order; fragments: kept for that connection, empty at first. DKV_OK:
+ * f is whole, or was made so, and then valid until the next call. DKV_MORE: it was a fragment. DKV_TOO_LARGE:
+ * together they are longer than a frame may be. DKV_NO_MEMORY. After those two the connection is lost. */
+dkv_err frame_join(struct buf *fragments, struct frame *f) MUST_CHECK;
 
 #endif

@@ -1,4 +1,4 @@
-/* peers.h - the links of a node to all others: dialing, handshake, queues, one write per loop turn.
+/* peers.h - the links of a node to all others: dialing, handshake, queues, writes at the end of a turn.
  *
  * One connection per pair and direction: what this node sends goes over the connection it dialed, what it
  * hears comes over the one the other dialed. A link is up when the handshake of the dialed connection is
@@ -129,7 +129,7 @@ uint64_t peers_rtt_us(const struct peers *p, uint32_t node);
  * started. */
 const struct peer_identity *peers_identity(const struct peers *p, uint32_t node);
 
-/* End of a loop turn: one write per link with anything queued. */
+/* End of a loop turn: write what each link takes, mostly in one call. */
 void peers_flush(struct peers *p);
 
 /* Redials, handshake deadlines, and ALIVE. */

@@ -5,14 +5,7 @@
 #include "base/mem.h"
 #include "base/stream.h"
 
-/* A chunk is closed when it has grown to this; one frame more than this at most. */
-#define QUEUE_CHUNK_BYTES (256u << 10)
-
-/* Bulk waits here while the stream holds more than this unsent: at 1 Gbit/s what is ahead of an urgent frame
- * is gone in 10 ms. */
-#define QUEUE_BULK_WINDOW (1u << 20)
-
-_Static_assert(QUEUE_CHUNK_BYTES <= QUEUE_BULK_WINDOW, "no chunk would ever fit the window");
+#define QUEUE_FRAGMENT_BYTES (QUEUE_CHUNK_BYTES - FRAME_ENVELOPE_BYTES)
 
 /* Memory of what was written that is kept for what comes next. */
 #define QUEUE_BYTES_KEPT (64u << 10)
@@ -48,12 +41,12 @@ void queue_drop(struct queue *q)
     q->bulk_bytes = 0;
 }
 
-/* The chunk that takes the next frame. NULL: no memory. */
-static struct chunk *queue_tail(struct queue *q)
+/* The chunk that takes a frame with such a body. NULL: no memory. */
+static struct chunk *queue_tail(struct queue *q, size_t bytes)
 {
     if (!list_empty(&q->chunks)) {
         struct chunk *last = CONTAINER(q->chunks.prev, struct chunk, link);
-        if (last->data.len < QUEUE_CHUNK_BYTES) {
+        if (last->data.len + bytes <= QUEUE_FRAGMENT_BYTES) {
             return last;
         }
     }
@@ -66,12 +59,9 @@ static struct chunk *queue_tail(struct queue *q)
     return c;
 }
 
-static dkv_err queue_put_bulk(struct queue *q, const struct frame *f)
+static dkv_err queue_append(struct queue *q, const struct frame *f)
 {
-    if (q->bulk_bytes + f->body.len > LINK_QUEUE_BYTES_MAX) {
-        return DKV_LIMIT;
-    }
-    struct chunk *c = queue_tail(q);
+    struct chunk *c = queue_tail(q, f->body.len);
     if (c == NULL) {
         return DKV_NO_MEMORY;
     }
@@ -79,6 +69,29 @@ static dkv_err queue_put_bulk(struct queue *q, const struct frame *f)
     frame_encode(f, &c->data);
     q->bulk_bytes += c->data.len - before;
     return buf_ok(&c->data) ? DKV_OK : DKV_NO_MEMORY;
+}
+
+static dkv_err queue_append_fragments(struct queue *q, const struct frame *f)
+{
+    dkv_err err = DKV_OK;
+    struct frame fragment = *f;
+    for (size_t at = 0; at < f->body.len && err == DKV_OK; at += QUEUE_FRAGMENT_BYTES) {
+        size_t left = f->body.len - at;
+        bool is_last = left <= QUEUE_FRAGMENT_BYTES;
+        fragment.part = is_last ? FRAME_LAST_FRAGMENT : FRAME_FRAGMENT;
+        fragment.body = slice_of(f->body.data + at, is_last ? left : QUEUE_FRAGMENT_BYTES);
+        err = queue_append(q, &fragment);
+    }
+    return err;
+}
+
+static dkv_err queue_put_bulk(struct queue *q, const struct frame *f)
+{
+    if (q->bulk_bytes + f->body.len > LINK_QUEUE_BYTES_MAX) {
+        return DKV_LIMIT;
+    }
+    return q->splits && f->body.len > QUEUE_FRAGMENT_BYTES ? queue_append_fragments(q, f)
+                                                           : queue_append(q, f);
 }
 
 dkv_err queue_put(struct queue *q, const struct frame *f, bool urgent)
@@ -102,11 +115,11 @@ static struct chunk *queue_pop(struct queue *q)
     return c;
 }
 
-/* One write carries the urgent frames and, if it is small, the first chunk; usually that is all there is. */
+/* One write carries the urgent frames and, if it is small, the first chunk; usually that is all there is.
+ * So they cannot starve bulk either. */
 static void queue_write_urgent(struct queue *q, struct stream *s)
 {
-    bool room = s->unsent < QUEUE_BULK_WINDOW && !list_empty(&q->chunks);
-    struct chunk *first = room ? CONTAINER(q->chunks.next, struct chunk, link) : NULL;
+    struct chunk *first = list_empty(&q->chunks) ? NULL : CONTAINER(q->chunks.next, struct chunk, link);
     if (first != NULL && first->data.len <= QUEUE_CHUNK_BYTES) {
         (void)queue_pop(q);
         buf_put(&q->urgent, buf_slice(&first->data));
@@ -118,10 +131,10 @@ static void queue_write_urgent(struct queue *q, struct stream *s)
 
 void queue_flush(struct queue *q, struct stream *s)
 {
-    if (q->urgent.len > 0 && s->unsent < LINK_URGENT_BYTES_MAX) {
+    if (q->urgent.len > 0 && s->unsent == 0) {
         queue_write_urgent(q, s);
     }
-    while (!list_empty(&q->chunks) && s->unsent < QUEUE_BULK_WINDOW) {
+    while (!list_empty(&q->chunks) && s->unsent == 0) {
         struct chunk *c = queue_pop(q);
         s->ops->write(s, &c->data);
         queue_free_chunk(q, c);

@@ -1,13 +1,17 @@
-/* queue.h - what waits to be sent over one link: urgent frames, and bulk in chunks of whole frames.
+/* queue.h - what waits to be sent over one link: urgent frames, and bulk in short chunks.
  *
- * Bulk is handed to the stream only as far as the stream has room, so that an urgent frame queued later still
- * goes before it. */
+ * Nothing is handed to the stream until the kernel has taken all before it, and a frame longer than a chunk
+ * goes in fragments. So an urgent frame waits behind one chunk and what the kernel holds, however long a
+ * value is. */
 #ifndef DKV_PEER_QUEUE_H
 #define DKV_PEER_QUEUE_H
 
 #include "base/buf.h"
 #include "base/list.h"
 #include "peer/frame.h"
+
+/* At 1 Mbit/s a quarter of a second. Each takes a system call. */
+#define QUEUE_CHUNK_BYTES (32u << 10)
 
 struct stream;
 
@@ -17,6 +21,7 @@ struct queue {
     size_t bulk_bytes;  /* in all chunks */
     uint64_t drained;   /* bytes of bulk that were written, ever */
     struct buf spare;   /* memory that a chunk left, for the next */
+    bool splits;        /* the other end knows fragments; set by the owner */
 };
 
 /* The caller's memory, empty. */

@@ -79,15 +79,14 @@ static void group_emit(struct group *g, const struct message *m, bool urgent, st
  * what the peer has. False: that one went, the heartbeat itself comes next. */
 static bool group_emit_heartbeat(struct group *g, struct outgoing *o, struct effect *out)
 {
-    uint64_t match;
-    bool known = core_match(g->core, o->m.to, &match) && group_term_at(g, match) != 0;
-    if (!known || o->m.append.prev_index <= match || o->alive_sent) {
+    uint64_t has = group_flow_before(g, o->m.to);
+    if (o->m.append.prev_index <= has || o->alive_sent || group_term_at(g, has) == 0) {
         group_emit(g, &o->m, !o->alive_sent, out);
         return true;
     }
     struct message alive = o->m;
-    alive.append.prev_index = match;
-    alive.append.prev_term = group_term_at(g, match);
+    alive.append.prev_index = has;
+    alive.append.prev_term = group_term_at(g, has);
     group_emit(g, &alive, true, out);
     o->alive_sent = true;
     return !group_flow_is_even(g, o->m.to, o->m.append.prev_index);

@@ -245,6 +245,16 @@ void group_flow_on(struct group *g, uint64_t last)
     }
 }
 
+uint64_t group_flow_before(const struct group *g, uint64_t to)
+{
+    uint64_t match;
+    if (!core_match(g->core, to, &match)) {
+        return 0;
+    }
+    const struct peer *p = match == 0 ? flow_find(g, to) : NULL;
+    return p != NULL && flow_counts(g, p) ? p->rewound_to : match;
+}
+
 bool group_flow_is_even(struct group *g, uint64_t to, uint64_t index)
 {
     const struct peer *p = group_peer(g, to);

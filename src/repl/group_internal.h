@@ -130,6 +130,10 @@ void group_flow_on(struct group *g, uint64_t last);
 /* A snapshot of that index was taken: who has as much is no fetcher any more. */
 void group_end_fetches(struct group *g, uint64_t index);
 
+/* Up to where the log of that peer does not depend on what is on its way: what it has acknowledged, or else
+ * what it is thought to have had before. 0: not known. */
+uint64_t group_flow_before(const struct group *g, uint64_t to);
+
 /* May an append without entries, about more than the peer is known to have, be sent as it is? Not when there
  * are entries to go before it: it would be rejected, and all of them sent again. A held peer, which gets no
  * entries that could tell, is asked for what it was sent: that may have been lost without a word. */

@@ -92,7 +92,7 @@ void node_start(struct node *n);
 /* Several clients write at once: for the next NODE_COMPANY_MS a sync may wait a little for all of them. */
 void node_expect_company(struct node *n);
 
-/* One turn of the loop: time, read rounds, the journal, then one write per link. */
+/* One turn of the loop: time, read rounds, the journal, then the links. */
 void node_turn(struct node *n);
 uint64_t node_deadline(const struct node *n); /* ms; UINT64_MAX: none */
 

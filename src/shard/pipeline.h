@@ -1,7 +1,7 @@
 /* pipeline.h - how many pieces of a snapshot may be under way to a node that fetches it.
  *
  * One piece for each round trip leaves a long link almost empty, and the log may then grow faster than the
- * snapshot comes. On a narrow link more than one gain nothing, and heartbeats would wait behind them. The two
+ * snapshot comes. On a narrow link more than one gain nothing, and entries would wait behind them. The two
  * are told apart by delay, as in TCP Vegas (Brakmo and Peterson 1995, section 3.2): a piece that takes little
  * longer than the fastest did has met no queue, so there is room for one more than were under way with it.
  * After a late one there are only as many as would have come in time.

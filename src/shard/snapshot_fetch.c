@@ -439,7 +439,7 @@ static void fetch_begin(struct snapshots *s, struct replica *r, struct offer *o,
         .term = m->term,
         .last = replica_status(r)->last,
         .source = o->from,
-        .pipeline = {.slow_ms = s->node->config.election_ms / 3}, /* heartbeats may wait behind two */
+        .pipeline = {.slow_ms = s->node->config.election_ms / 3}, /* entries may wait behind two */
         .began_ms = now_ms,
         .not_before = f->not_before,
         .progress_ms = now_ms,

@@ -19,17 +19,15 @@
 #include "shard/drift_wire.h"
 #include "topo/map.h"
 
-#define FRAME_AROUND 20u /* bytes of a frame that are not body */
-
 static struct entry entries[APPEND_ENTRIES_MAX];
 
 /* The fuzzer cannot guess a checksum: give each frame whose length fits its own. */
 static void peer_sign(uint8_t *at, size_t left)
 {
-    while (left >= FRAME_AROUND) {
+    while (left >= FRAME_ENVELOPE_BYTES) {
         struct reader r = reader_of(slice_of(at, left));
         uint64_t whole = 4 + (uint64_t)reader_u32(&r);
-        if (whole < FRAME_AROUND || whole > left) {
+        if (whole < FRAME_ENVELOPE_BYTES || whole > left) {
             return;
         }
         uint32_t crc = crc32c(slice_of(at, (size_t)whole - 4));
@@ -231,7 +229,7 @@ static dkv_err peer_decode_pieces(struct rng *rng, struct slice in, size_t *used
 }
 
 /* One frame; returns how many bytes it had, 0: there is none. */
-static size_t peer_try_frame(struct rng *rng, struct slice in)
+static size_t peer_try_frame(struct rng *rng, struct buf *fragments, struct slice in)
 {
     struct frame f;
     size_t used = 0;
@@ -246,6 +244,10 @@ static size_t peer_try_frame(struct rng *rng, struct slice in)
     ensure(fuzz_is_within(f.body, in));
     frame_encode(&f, &out);
     peer_is_same(&out, slice_of(in.data, used));
+    err = frame_join(fragments, &f);
+    if (err != DKV_OK) {
+        return err == DKV_MORE ? used : 0;
+    }
     uint8_t *body = fuzz_copy(f.body);
     peer_try_body(f.kind, slice_of(body, f.body.len));
     mem_free(body);
@@ -262,10 +264,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (sign) {
         peer_sign(stream, len);
     }
+    struct buf fragments = {0};
     size_t used = 1;
     for (size_t at = 0; at < len && used > 0; at += used) {
-        used = peer_try_frame(&rng, slice_of(stream + at, len - at));
+        used = peer_try_frame(&rng, &fragments, slice_of(stream + at, len - at));
     }
+    buf_fini(&fragments);
     mem_free(stream);
     return 0;
 }

@@ -1,10 +1,10 @@
 /* frames.c - whole frames in a stream of bytes. */
 #include "sim/frames.h"
 
-/* Of the envelope PROTOCOL.md draws: where its kind is, and what its length does not count. */
+/* Of the envelope PROTOCOL.md draws: where its kind and flags are, and what its length does not count. */
 #define FRAME_KIND_AT      5u
+#define FRAME_FLAGS_AT     6u
 #define FRAME_LENGTH_BYTES 4u
-#define FRAME_BYTES_MIN    20u
 
 void frame_road_fini(struct frame_road *r)
 {
@@ -14,19 +14,22 @@ void frame_road_fini(struct frame_road *r)
 /* Bytes of the whole frame that begins there; 0: there is none. */
 static size_t frame_at(const struct buf *b, size_t at)
 {
-    if (b->len - at < FRAME_BYTES_MIN) {
+    if (b->len - at < FRAME_ENVELOPE_BYTES) {
         return 0;
     }
     const uint8_t *p = b->data + at;
     size_t len =
         FRAME_LENGTH_BYTES + ((size_t)p[0] | (size_t)p[1] << 8 | (size_t)p[2] << 16 | (size_t)p[3] << 24);
-    return len < FRAME_BYTES_MIN || len > b->len - at ? 0 : len;
+    return len < FRAME_ENVELOPE_BYTES || len > b->len - at ? 0 : len;
 }
 
-/* Of what consensus and read rounds say to each other, any may be lost, late or come twice. */
-static bool frame_is_exposed(uint8_t kind)
+/* Of what consensus and read rounds say to each other, any may be lost, late or come twice; but not a
+ * fragment of it. */
+static bool frame_is_exposed(const uint8_t *frame)
 {
-    return kind == FRAME_RAFT || kind == FRAME_READ_ROUND || kind == FRAME_READ_ANSWER;
+    uint8_t kind = frame[FRAME_KIND_AT];
+    return frame[FRAME_FLAGS_AT] == FRAME_WHOLE &&
+           (kind == FRAME_RAFT || kind == FRAME_READ_ROUND || kind == FRAME_READ_ANSWER);
 }
 
 /* Is all of it frames, and is one of them exposed? */
@@ -38,9 +41,9 @@ static bool frames_count(const struct buf *b, uint64_t *counts, bool *exposed)
         if (len == 0) {
             return false;
         }
-        uint8_t kind = b->data[at + FRAME_KIND_AT];
-        *exposed = *exposed || frame_is_exposed(kind);
-        counts[kind % FRAME_KINDS]++;
+        const uint8_t *frame = b->data + at;
+        *exposed = *exposed || frame_is_exposed(frame);
+        counts[frame[FRAME_KIND_AT] % FRAME_KINDS] += frame[FRAME_FLAGS_AT] != FRAME_FRAGMENT;
         at += len;
     }
     return true;
@@ -82,7 +85,7 @@ void frame_road_pass(struct frame_road *r, const struct frame_faults *faults, st
     for (size_t at = 0; at < data->len;) {
         size_t len = frame_at(data, at);
         struct slice frame = slice_of(data->data + at, len);
-        if (frame_is_exposed(data->data[at + FRAME_KIND_AT])) {
+        if (frame_is_exposed(frame.data)) {
             frame_road_message(r, faults, rng, frame, &out);
         } else {
             buf_put(&out, frame);

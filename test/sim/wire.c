@@ -26,6 +26,7 @@ struct end {
     uint32_t node;          /* whose end this is */
     uint32_t far;           /* whose the other is */
     size_t under_way;       /* bytes that were written here and not delivered */
+    bool in_bulk;           /* a long write is among them, or was since there last were none */
     bool paused;
     bool closed; /* by its owner: nothing but on_close reaches it */
     bool dead;   /* its node died: nobody hears */
@@ -107,7 +108,8 @@ static void end_count(struct end *e, size_t more, size_t less)
     ensure(e->under_way + more >= less);
     e->under_way += more - less;
     size_t full = e->under_way > LINK_URGENT_BYTES_MAX ? e->under_way : LINK_URGENT_BYTES_MAX;
-    e->stream.unsent = e->under_way > WIRE_HOLDS ? full : 0; /* too full for anything */
+    size_t holds = e->in_bulk ? WIRE_HOLDS_BULK : WIRE_HOLDS;
+    e->stream.unsent = e->under_way > holds ? full : 0; /* too full for anything */
 }
 
 /* So many have arrived. */
@@ -169,6 +171,8 @@ static void end_write(struct stream *stream, struct buf *data)
     if (e->node != WIRE_CLIENTS && e->far != WIRE_CLIENTS) {
         frame_road_pass(&e->other->road, &e->net->faults, &e->net->rng, data,
                         e->net->frames[e->node][e->far]);
+        bool is_bulk = data->len > WIRE_HOLDS || (e->in_bulk && e->under_way > 0);
+        e->in_bulk = is_bulk && e->net->bytes_per_s[e->far] == 0 && !e->net->cut[e->node][e->far];
     }
     if (data->len == 0) {
         buf_fini(data);

@@ -3,8 +3,8 @@
  * Bytes arrive in order after a delay, as over TCP; a seed may let it lose, double and reorder Raft messages,
  * too (frames.h). A cut direction holds back what is sent (it arrives after the cut heals) until a reset
  * breaks the connection; a reset loses what was on its way. Of what is on its way to one end the network
- * holds WIRE_HOLDS bytes; with more the sender's stream says that it has no room. Deterministic from the
- * seed. */
+ * holds WIRE_HOLDS bytes, or WIRE_HOLDS_BULK when a node makes longer writes to a link that is neither narrow
+ * nor cut; with more the sender's stream says that it has no room. Deterministic from the seed. */
 #ifndef DKV_TEST_SIM_WIRE_H
 #define DKV_TEST_SIM_WIRE_H
 
@@ -12,9 +12,10 @@
 #include "base/stream.h"
 #include "sim/frames.h"
 
-#define WIRE_NODES_MAX 8
-#define WIRE_CLIENTS   0u /* where all clients are; they speak no frames */
-#define WIRE_HOLDS     (8u << 10)
+#define WIRE_NODES_MAX  8
+#define WIRE_CLIENTS    0u /* where all clients are; they speak no frames */
+#define WIRE_HOLDS      (8u << 10)
+#define WIRE_HOLDS_BULK (512u << 10)
 
 struct net_sim; /* opaque */
 

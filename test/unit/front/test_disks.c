@@ -483,8 +483,7 @@ START_TEST(a_follower_with_a_slow_disk_is_sent_no_more_than_it_takes_and_catches
     uint32_t slow = leader % 3 + 1;
     uint32_t other = slow % 3 + 1;
     const struct journal *j = world->hosts[slow].node->journal;
-    uint64_t to_slow = net_sim_frames(world->net, leader, slow, FRAME_RAFT);
-    uint64_t to_other = net_sim_frames(world->net, leader, other, FRAME_RAFT);
+    const struct peers *links = node_peers(world->hosts[leader].node);
     world->hosts[slow].write_ms = WORLD_ELECTION_MS / 4;
     size_t most = 0;
     for (int i = 0; i < 200; i++) {
@@ -493,11 +492,9 @@ START_TEST(a_follower_with_a_slow_disk_is_sent_no_more_than_it_takes_and_catches
         ck_assert_int_eq(a.reply.err, DKV_OK);
         most = journal_backlog(j) > most ? journal_backlog(j) : most;
     }
-    to_slow = net_sim_frames(world->net, leader, slow, FRAME_RAFT) - to_slow;
-    to_other = net_sim_frames(world->net, leader, other, FRAME_RAFT) - to_other;
     ck_assert_uint_gt(most, LINK_APPENDS_BYTES);
     ck_assert_uint_lt(most, 2 * (LINK_APPENDS_BYTES + APPEND_BYTES_MAX + VALUE_BYTES_MAX));
-    ck_assert_uint_lt(to_slow, to_other);
+    ck_assert_uint_lt(peers_drained(links, slow), peers_drained(links, other));
     ck_assert_uint_eq(world_leader(world, SHARD), leader);
     world->hosts[slow].write_ms = 0;
     pass_ms(world, 2000);

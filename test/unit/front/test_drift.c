@@ -478,13 +478,13 @@ START_TEST(a_snapshot_from_before_the_verdict_ends_no_doubt)
 }
 END_TEST
 
-/* How many offers that node has made another, a moment after its plea. */
+/* How many offers that node has made another, when it has heard its plea. */
 static uint64_t offers_after_plea(uint32_t node, uint32_t other)
 {
     struct buf body = {0};
     drift_plea_encode(&(struct drift_plea){.group = SHARD, .replica = replica_on(other), .least = 1}, &body);
     hear(node, other, FRAME_REBUILD, &body);
-    pass_ms(world, 1);
+    peers_flush(node_peers(world->hosts[node].node));
     return net_sim_frames(world->net, node, other, FRAME_OFFER);
 }
 

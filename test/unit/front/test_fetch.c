@@ -399,6 +399,8 @@ START_TEST(an_offer_that_crosses_the_good_news_costs_neither_the_log_nor_a_secon
         ck_assert(world_step(world, end_ms));
     }
     ck_assert_uint_eq(f->id.index, newer);
+    net_sim_narrow(world->net, far,
+                   24 * (uint64_t)PIECE); /* an append and the heartbeats, before it stalls */
     for (uint64_t end_ms = world->now_ms + 20000; replica_status(f->replica)->last == f->last;) {
         ck_assert(world_step(world, end_ms));
     }

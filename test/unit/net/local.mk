@@ -11,6 +11,7 @@ test_net_SOURCES = \
 	test/unit/net/test_jobs.c \
 	test/unit/net/test_lockfile.c \
 	test/unit/net/test_loop.c \
+	test/unit/net/test_lowat.c \
 	test/unit/net/test_process.c \
 	test/unit/net/test_tcp.c \
 	test/unit/net/test_web.c \

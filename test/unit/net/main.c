@@ -5,6 +5,7 @@
 
 Suite *loop_suite(void);
 Suite *tcp_suite(void);
+Suite *lowat_suite(void);
 Suite *dial_suite(void);
 Suite *disk_suite(void);
 Suite *jobs_suite(void);
@@ -17,6 +18,7 @@ int main(void)
 {
     SRunner *runner = srunner_create(loop_suite());
     srunner_add_suite(runner, tcp_suite());
+    srunner_add_suite(runner, lowat_suite());
     srunner_add_suite(runner, dial_suite());
     srunner_add_suite(runner, disk_suite());
     srunner_add_suite(runner, jobs_suite());

@@ -128,7 +128,11 @@ START_TEST(heads_are_judged_before_their_body_comes)
         {1000, 1, 0, 0, 6, DKV_MALFORMED},
         {1000, 1, FRAME_ALIVE + 1, 0, 6, DKV_MALFORMED},
         {1000, 1, 99, 0, 6, DKV_MALFORMED},
-        {16, 1, FRAME_RAFT, 1, 20, DKV_UNSUPPORTED},
+        {16, 1, FRAME_RAFT, FRAME_LAST_FRAGMENT, 20, DKV_OK},
+        {16, 1, FRAME_RAFT, FRAME_LAST_FRAGMENT + 1, 20, DKV_UNSUPPORTED},
+        {16, 1, FRAME_RAFT, 256, 20, DKV_UNSUPPORTED},
+        {16, 1, FRAME_HELLO, FRAME_FRAGMENT, 20, DKV_MALFORMED},
+        {16, 1, FRAME_REFUSE, FRAME_LAST_FRAGMENT, 20, DKV_MALFORMED},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         dkv_err err =

@@ -121,6 +121,56 @@ START_TEST(nothing_may_follow_hello_before_the_answer)
 }
 END_TEST
 
+static void say_part(enum frame_part part, struct slice body)
+{
+    struct buf b = {0};
+    frame_encode(&(struct frame){.kind = FRAME_RAFT, .part = part, .body = body}, &b);
+    stranger_say(&w, &s, buf_slice(&b));
+    buf_fini(&b);
+}
+
+static void call_as_n1(void)
+{
+    struct hello hello = hello_of_n1();
+    struct buf b = {0};
+    put_hello(&hello, &b);
+    stranger_call(&w, &w.n2, &s);
+    stranger_say(&w, &s, buf_slice(&b));
+    buf_fini(&b);
+    side_says(&w.n2, "hello n1;");
+}
+
+START_TEST(fragments_go_with_their_connection)
+{
+    call_as_n1();
+    say_part(FRAME_FRAGMENT, slice_str("lo"));
+    say_part(FRAME_WHOLE, slice_str("short"));
+    say_part(FRAME_LAST_FRAGMENT, slice_str("ng"));
+    say_part(FRAME_FRAGMENT, slice_str("lost"));
+    side_says(&w.n2, "frame short;frame long;");
+    s.stream->ops->close(s.stream, false);
+    world_run(&w);
+    call_as_n1();
+    say_part(FRAME_FRAGMENT, slice_str("ne"));
+    say_part(FRAME_LAST_FRAGMENT, slice_str("w"));
+    side_says(&w.n2, "frame new;");
+}
+END_TEST
+
+START_TEST(fragments_without_end_are_cut_off)
+{
+    static const uint8_t half[(FRAME_BYTES_MAX - 16) / 2];
+    call_as_n1();
+    say_part(FRAME_FRAGMENT, slice_of(half, sizeof half));
+    say_part(FRAME_FRAGMENT, slice_of(half, sizeof half));
+    ck_assert(!s.closed);
+    say_part(_i == 0 ? FRAME_FRAGMENT : FRAME_LAST_FRAGMENT, slice_str("x"));
+    ck_assert(s.closed);
+    ck_assert_uint_eq(peers_stats(w.n2.peers)->bad_input, 1);
+    side_says(&w.n2, "");
+}
+END_TEST
+
 START_TEST(a_malformed_hello_is_cut_off)
 {
     struct hello hello = hello_of_n1();
@@ -464,6 +514,8 @@ Suite *hostile_suite(void)
     tcase_add_test(t, a_stranger_who_makes_no_sense_is_cut_off_without_a_word);
     tcase_add_test(t, nothing_but_hello_may_come_first);
     tcase_add_test(t, nothing_may_follow_hello_before_the_answer);
+    tcase_add_test(t, fragments_go_with_their_connection);
+    tcase_add_loop_test(t, fragments_without_end_are_cut_off, 0, 2);
     tcase_add_test(t, a_malformed_hello_is_cut_off);
     tcase_add_test(t, a_caller_that_does_not_belong_here_is_refused);
     tcase_add_test(t, another_cluster_is_for_the_owner_to_judge);

@@ -10,6 +10,8 @@ Suite *queue_suite(void);
 /* The other end of the pipe: what came, as ids in order. */
 struct hearer {
     struct buf bytes;
+    struct buf fragments;
+    struct buf last; /* the last body */
     uint64_t ids[4096];
     size_t count;
 };
@@ -26,8 +28,12 @@ static void hearer_on_data(struct stream *s, struct slice bytes)
     struct frame f;
     size_t used = 0;
     while (frame_decode(buf_slice(&h->bytes), &used, &f) == DKV_OK) {
-        ck_assert_uint_lt(h->count, sizeof h->ids / sizeof h->ids[0]);
-        h->ids[h->count++] = f.id;
+        if (frame_join(&h->fragments, &f) == DKV_OK) {
+            ck_assert_uint_lt(h->count, sizeof h->ids / sizeof h->ids[0]);
+            h->ids[h->count++] = f.id;
+            buf_reset(&h->last);
+            buf_put(&h->last, f.body);
+        }
         buf_consume(&h->bytes, used);
     }
 }
@@ -49,12 +55,15 @@ static void setup(void)
     pipe_stream(wire, PIPE_B)->events = &hearer_events;
     hearer.count = 0;
     queue_init(&queue);
+    queue.splits = true;
 }
 
 static void teardown(void)
 {
     queue_drop(&queue);
     buf_fini(&hearer.bytes);
+    buf_fini(&hearer.fragments);
+    buf_fini(&hearer.last);
     pipe_free(wire);
 }
 
@@ -64,6 +73,14 @@ static dkv_err put(uint64_t id, size_t bytes, bool urgent)
 {
     struct frame f = {.kind = FRAME_RAFT, .id = id, .body = slice_of(filler, bytes)};
     return queue_put(&queue, &f, urgent);
+}
+
+static void deliver_all(void)
+{
+    do {
+        pipe_run(wire);
+        queue_flush(&queue, out);
+    } while (out->unsent > 0);
 }
 
 START_TEST(frames_of_one_turn_go_out_urgent_first)
@@ -88,7 +105,7 @@ START_TEST(an_urgent_frame_overtakes_bulk_the_stream_has_no_room_for)
     }
     queue_flush(&queue, out);
     ck_assert_uint_gt(queue.bulk_bytes, 0); /* most of it waits here */
-    ck_assert_uint_lt(out->unsent, 2u << 20);
+    ck_assert_uint_le(out->unsent, QUEUE_CHUNK_BYTES);
     ck_assert_int_eq(put(777, 100, true), DKV_OK);
     queue_flush(&queue, out); /* the stream is full, but urgent goes on */
     while (queue.bulk_bytes > 0) {
@@ -106,13 +123,13 @@ START_TEST(an_urgent_frame_overtakes_bulk_the_stream_has_no_room_for)
             ck_assert_uint_eq(hearer.ids[i], next++); /* bulk keeps its order */
         }
     }
-    ck_assert_uint_lt(at, 20);
+    ck_assert_uint_eq(at, 0);
 }
 END_TEST
 
 START_TEST(bulk_does_not_ride_with_urgent_frames_into_a_full_stream)
 {
-    ck_assert_int_eq(put(1, 1u << 20, false), DKV_OK);
+    ck_assert_int_eq(put(1, 100, false), DKV_OK);
     queue_flush(&queue, out);
     ck_assert_int_eq(put(2, 100, false), DKV_OK);
     for (uint64_t id = 3; id <= 4; id++) {
@@ -138,9 +155,11 @@ START_TEST(bulk_over_its_bound_is_refused_and_comes_back_when_there_is_room)
                       LINK_QUEUE_BYTES_MAX / (1u << 20) - 1); /* 64 bodies and their heads do not fit */
     ck_assert_uint_le(queue.bulk_bytes, LINK_QUEUE_BYTES_MAX);
     ck_assert_int_eq(put(1000, 100, true), DKV_OK); /* urgent has room of its own */
-    queue_flush(&queue, out);
+    while (hearer.count < 2) {                      /* the urgent one, and one of the others */
+        queue_flush(&queue, out);
+        pipe_run(wire);
+    }
     ck_assert_int_eq(put(taken, 1u << 20, false), DKV_OK);
-    ck_assert_uint_lt(out->unsent, 4u << 20);
 }
 END_TEST
 
@@ -164,18 +183,40 @@ START_TEST(urgent_over_its_bound_is_refused)
 }
 END_TEST
 
-START_TEST(a_large_frame_goes_whole)
+START_TEST(a_long_frame_arrives_as_it_was_and_lets_an_urgent_one_by)
 {
+    static const size_t room = QUEUE_CHUNK_BYTES - FRAME_ENVELOPE_BYTES;
+    const size_t lengths[] = {room + 1, 2 * room, 2 * room + 1, FRAME_BYTES_MAX - 16};
+    for (size_t i = 0; i < sizeof filler; i++) {
+        filler[i] = (uint8_t)(i % 251);
+    }
+    ck_assert_int_eq(put(1, 1, false), DKV_OK);
+    ck_assert_int_eq(put(2, lengths[_i], false), DKV_OK);
+    queue_flush(&queue, out);
+    pipe_run(wire);
+    queue_flush(&queue, out);
+    ck_assert_uint_eq(out->unsent, QUEUE_CHUNK_BYTES);
+    ck_assert_int_eq(put(3, 1, true), DKV_OK);
+    queue_flush(&queue, out);
+    deliver_all();
+    static const uint64_t want[] = {1, 3, 2};
+    ck_assert_uint_eq(hearer.count, 3);
+    ck_assert_mem_eq(hearer.ids, want, sizeof want);
+    ck_assert(slice_eq(buf_slice(&hearer.last), slice_of(filler, lengths[_i])));
+}
+END_TEST
+
+START_TEST(who_knows_no_fragments_gets_it_whole)
+{
+    queue.splits = false;
     ck_assert_int_eq(put(1, FRAME_BYTES_MAX - 16, false), DKV_OK);
     ck_assert_int_eq(put(2, 1, false), DKV_OK);
     ck_assert_int_eq(put(3, 1, true), DKV_OK);
-    queue_flush(&queue, out);
-    pipe_run(wire);
-    queue_flush(&queue, out);
-    pipe_run(wire);
+    deliver_all();
     static const uint64_t want[] = {3, 1, 2};
     ck_assert_uint_eq(hearer.count, 3);
     ck_assert_mem_eq(hearer.ids, want, sizeof want);
+    ck_assert_uint_eq(hearer.fragments.cap, 0);
 }
 END_TEST
 
@@ -186,7 +227,7 @@ START_TEST(put_survives_every_failed_allocation)
         for (int n = 0; err != DKV_OK; n++) {
             ck_assert_int_lt(n, 100);
             mem_fail_after(n);
-            err = put(1, 1000, urgent == 1);
+            err = put(1, 100000, urgent == 1);
             mem_fail_after(-1);
             ck_assert(err == DKV_OK || err == DKV_NO_MEMORY);
             queue_drop(&queue);
@@ -205,7 +246,8 @@ Suite *queue_suite(void)
     tcase_add_test(t, bulk_does_not_ride_with_urgent_frames_into_a_full_stream);
     tcase_add_test(t, bulk_over_its_bound_is_refused_and_comes_back_when_there_is_room);
     tcase_add_test(t, urgent_over_its_bound_is_refused);
-    tcase_add_test(t, a_large_frame_goes_whole);
+    tcase_add_loop_test(t, a_long_frame_arrives_as_it_was_and_lets_an_urgent_one_by, 0, 4);
+    tcase_add_test(t, who_knows_no_fragments_gets_it_whole);
     tcase_add_test(t, put_survives_every_failed_allocation);
     suite_add_tcase(s, t);
     return s;

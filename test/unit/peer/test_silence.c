@@ -2,6 +2,7 @@
 #include "world.h"
 
 #include "lib/asserts.h"
+#include "peer/queue.h"
 
 Suite *silence_suite(void);
 
@@ -111,6 +112,18 @@ START_TEST(an_older_program_is_neither_told_nor_waited_for)
 }
 END_TEST
 
+START_TEST(an_older_program_gets_no_fragments_either)
+{
+    static const uint8_t body[2 * QUEUE_CHUNK_BYTES];
+    const bool is_older = _i > 0;
+    meet(FRAME_ALIVE_LEVEL - (_i == 1), FRAME_ALIVE_LEVEL - (_i == 2));
+    struct frame f = {.kind = FRAME_RAFT, .body = slice_of(body, sizeof body)};
+    ck_assert(peers_send(w.n1.peers, 2, &f, false));
+    ck_assert_uint_eq(peers_backlog(w.n1.peers, 2) - sizeof body,
+                      (is_older ? 1 : 3) * (size_t)FRAME_ENVELOPE_BYTES);
+}
+END_TEST
+
 Suite *silence_suite(void)
 {
     Suite *s = suite_create("silence");
@@ -121,6 +134,7 @@ Suite *silence_suite(void)
     tcase_add_test(t, a_frame_that_takes_long_to_come_is_no_silence);
     tcase_add_test(t, a_link_that_is_down_or_new_is_not_silent);
     tcase_add_test(t, an_older_program_is_neither_told_nor_waited_for);
+    tcase_add_loop_test(t, an_older_program_gets_no_fragments_either, 0, 3);
     suite_add_tcase(s, t);
     return s;
 }
