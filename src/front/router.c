@@ -318,10 +318,12 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
         call->strays++; /* that replica may be frozen or cut off, and the next one well */
         call->patience_ms = deadline_earlier(now + r->config.election_ms, call->deadline_ms);
     }
+    bool had_all_time = once_repeats(call) && f->deadline_ms == call->deadline_ms;
+    uint64_t again_ms = had_all_time ? now - call->stage_ms : 0; /* the next refusal would take as long */
     if (reply->err == DKV_NOT_LEADER) {
         router_take_hint(call, reply);
         router_wait(call);
-    } else if (reply->err == DKV_UNAVAILABLE && now < call->patience_ms) {
+    } else if (reply->err == DKV_UNAVAILABLE && now + again_ms < call->patience_ms) {
         router_wait(call);
     } else {
         router_answer_as(call, reply);
@@ -385,11 +387,16 @@ void router_pass_on(struct router_call *call)
     uint32_t through = to == 0 ? detour_find(call) : 0;
     q->detour = through != 0;
     to = q->detour ? through : to;
-    if (to == 0 && node_reader(call->router->config.node, call->shard) == NULL) {
-        /* With a replica here we shall hear of a new leader ourselves. */
+    bool hears_of_leaders = node_reader(call->router->config.node, call->shard) != NULL;
+    if (to == 0 && !hears_of_leaders) {
         to = router_any_replica(call->router, call->shard);
     }
-    if (!router_send(call, to, router_attempt_deadline(call), router_on_forwarded)) {
+    /* A write waits longer while its leader is heard here: a copy would only queue behind the first. */
+    bool stays = hears_of_leaders && !q->detour && once_repeats(call);
+    uint64_t end_ms = router_attempt_deadline(call);
+    if (router_send(call, to, stays ? call->deadline_ms : end_ms, router_on_forwarded)) {
+        call->forward.leaderless_ms = end_ms;
+    } else {
         router_wait(call);
     }
 }

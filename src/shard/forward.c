@@ -1,6 +1,7 @@
 /* forward.c - a table of slots, one per awaited answer. */
 #include "shard/forward.h"
 
+#include "base/deadline.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "peer/peers.h"
@@ -158,7 +159,17 @@ void forwards_moved(struct forwards *fs, uint32_t shard, uint32_t leader, uint64
             continue;
         }
         uint64_t end_ms = now_ms + (op_is_change(f->request.op) ? FORWARD_MOVED_MS : 0);
-        f->deadline_ms = f->deadline_ms < end_ms ? f->deadline_ms : end_ms;
+        f->deadline_ms = deadline_earlier(f->deadline_ms, end_ms);
+    }
+}
+
+void forwards_leaderless(struct forwards *fs, uint32_t shard)
+{
+    for (uint32_t i = 0; fs->waiting > 0 && i < fs->slot_count; i++) {
+        struct forward *f = fs->slots[i].forward;
+        if (f != NULL && f->shard == shard && f->leaderless_ms != 0) {
+            f->deadline_ms = deadline_earlier(f->deadline_ms, f->leaderless_ms);
+        }
     }
 }
 

@@ -24,7 +24,8 @@ struct forward {
     uint64_t sooner_ms; /* in: the other node is to answer by then already, but is waited for; 0: no such */
     bool as_leader;     /* in: when another node comes to lead that shard, no long answer is awaited */
     uint32_t shard;     /* in */
-    forward_cb cb;      /* in */
+    uint64_t leaderless_ms; /* in: the deadline, from forwards_leaderless() on; 0: no other */
+    forward_cb cb;          /* in */
 };
 
 /* boot: random, of this start; what is answered to a former life of this node is not taken for an answer to
@@ -45,6 +46,9 @@ void forwards_lost(struct forwards *fs, uint32_t node);
 /* That node leads the shard now. Another one that was asked as its leader may be frozen: if it is not, its
  * answer to a change comes within FORWARD_MOVED_MS. A read is better asked again. */
 void forwards_moved(struct forwards *fs, uint32_t shard, uint32_t leader, uint64_t now_ms);
+
+/* No leader of the shard is heard here any more. */
+void forwards_leaderless(struct forwards *fs, uint32_t shard);
 
 /* Answer what is past its deadline. */
 void forwards_sweep(struct forwards *fs, uint64_t now_ms);

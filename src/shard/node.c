@@ -251,6 +251,8 @@ void node_on_role(void *ctx, struct replica *r)
     }
     if (status->leader != 0) {
         forwards_moved(n->forwards, replica_shard(r), node_leader(n, replica_shard(r)), node_now(n));
+    } else {
+        forwards_leaderless(n->forwards, replica_shard(r));
     }
     n->config.on_change(n->config.ctx);
 }

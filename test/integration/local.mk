@@ -55,6 +55,7 @@ integration_tests = \
 	test/integration/member-replace.sh \
 	test/integration/metrics.sh \
 	test/integration/narrow-client.sh \
+	test/integration/narrow-nodes.sh \
 	test/integration/no-memory.sh \
 	test/integration/no-quorum.sh \
 	test/integration/odd-machine.sh \

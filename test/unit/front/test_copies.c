@@ -205,6 +205,59 @@ START_TEST(a_copy_does_not_wait_for_an_entry_of_an_earlier_term)
 }
 END_TEST
 
+/* Each way it takes several election timeouts, and heartbeats go between its fragments. */
+START_TEST(over_narrow_links_a_long_write_is_passed_on_once_and_deposes_nobody)
+{
+    struct request q = write_of(1, 1, VALUE_BYTES_MAX);
+    q.timeout_ms = 30000;
+    uint64_t term = replica_status(world_replica(world, leader, SHARD))->term;
+    uint64_t requests = net_sim_frames(world->net, follower, leader, FRAME_REQUEST);
+    for (uint32_t node = 1; node <= 3; node++) {
+        net_sim_narrow(world->net, node, VALUE_BYTES_MAX * 1000 / (8 * WORLD_ELECTION_MS));
+    }
+    send(follower, q, &first);
+    pass_ms(world, 20 * (uint64_t)WORLD_ELECTION_MS);
+    ck_assert(first.done);
+    ck_assert_int_eq(first.reply.err, DKV_OK);
+    ck_assert_uint_eq(replica_status(world_replica(world, leader, SHARD))->term, term);
+    ck_assert_uint_eq(net_sim_frames(world->net, follower, leader, FRAME_REQUEST) - requests, 1);
+}
+END_TEST
+
+/* The new leader does not know yet what that follower has: its heartbeats must not ask for the entry that
+ * they overtake. */
+START_TEST(a_long_entry_that_a_new_leader_probes_with_goes_once)
+{
+    const uint32_t behind = 3;
+    world_kill(world, behind, false);
+    send(leader, write_of(1, 1, VALUE_BYTES_MAX), &first);
+    pass_ms(world, 100);
+    ck_assert_int_eq(node_transfer(world->hosts[leader].node, SHARD, follower), DKV_OK);
+    pass_ms(world, 100);
+    net_sim_narrow(world->net, behind, VALUE_BYTES_MAX / 2);
+    world_start(world, behind);
+    pass_ms(world, 20000);
+    ck_assert_uint_eq(world_leader(world, SHARD), follower);
+    ck_assert_uint_gt(replica_status(world_replica(world, behind, SHARD))->applied, first.reply.id);
+    ck_assert_uint_lt(peers_drained(node_peers(world->hosts[follower].node), behind),
+                      VALUE_BYTES_MAX * 3 / 2);
+}
+END_TEST
+
+/* No other comes to lead, and the link seems to stand. */
+START_TEST(a_write_goes_another_way_when_its_leader_is_no_longer_heard)
+{
+    struct request q = write_of(1, 1, LONG_BYTES);
+    q.timeout_ms = 30000;
+    cut_link(world, leader, follower, true);
+    send(follower, q, &first);
+    pass_ms(world, 3 * (uint64_t)WORLD_ELECTION_MS);
+    ck_assert(first.done);
+    ck_assert_int_eq(first.reply.err, DKV_OK);
+    ck_assert_uint_eq(world_leader(world, SHARD), leader);
+}
+END_TEST
+
 /* Returns a write for which there will be no room. The later half of its wait is judged, and has 50 ms. */
 static struct request crowd_the_leader(uint64_t write_ms)
 {
@@ -230,6 +283,20 @@ START_TEST(a_leader_without_room_is_busy_only_while_writes_are_applied)
     ck_assert_int_eq(copy.reply.err, DKV_UNAVAILABLE);
     ck_assert_str_eq(copy.detail, "the shard gets more writes than its replicas store in time");
     ck_assert_int_eq(copy.reply.busy, !is_stuck);
+}
+END_TEST
+
+/* The leader has waited nearly as long as the follower would; a client leaves after a third of its time. */
+START_TEST(a_refusal_that_was_long_in_coming_is_not_asked_for_again)
+{
+    struct request q = crowd_the_leader(1000);
+    q.timeout_ms = 4 * WORLD_ELECTION_MS;
+    uint64_t end_ms = world->now_ms + q.timeout_ms / 3;
+    send(follower, q, &copy);
+    pass_ms(world, end_ms - world->now_ms);
+    ck_assert(copy.done);
+    ck_assert_int_eq(copy.reply.err, DKV_UNAVAILABLE);
+    pass_ms(world, 10000);
 }
 END_TEST
 
@@ -263,7 +330,11 @@ Suite *copies_suite(void)
     tcase_add_test(t, in_quarantine_a_copy_does_not_wait_for_the_first);
     tcase_add_test(t, neither_is_applied_when_the_entry_of_the_first_is_lost);
     tcase_add_test(t, a_copy_does_not_wait_for_an_entry_of_an_earlier_term);
+    tcase_add_test(t, over_narrow_links_a_long_write_is_passed_on_once_and_deposes_nobody);
+    tcase_add_test(t, a_long_entry_that_a_new_leader_probes_with_goes_once);
+    tcase_add_test(t, a_write_goes_another_way_when_its_leader_is_no_longer_heard);
     tcase_add_loop_test(t, a_leader_without_room_is_busy_only_while_writes_are_applied, 0, 3);
+    tcase_add_test(t, a_refusal_that_was_long_in_coming_is_not_asked_for_again);
     tcase_add_test(t, a_node_without_a_replica_does_not_forget_a_busy_leader);
     suite_add_tcase(s, t);
     return s;
