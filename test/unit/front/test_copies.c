@@ -232,6 +232,7 @@ START_TEST(a_long_entry_that_a_new_leader_probes_with_goes_once)
     world_kill(world, behind, false);
     send(leader, write_of(1, 1, VALUE_BYTES_MAX), &first);
     pass_ms(world, 100);
+    ck_assert(first.done && first.reply.err == DKV_OK);
     ck_assert_int_eq(node_transfer(world->hosts[leader].node, SHARD, follower), DKV_OK);
     pass_ms(world, 100);
     net_sim_narrow(world->net, behind, VALUE_BYTES_MAX / 2);
@@ -239,8 +240,7 @@ START_TEST(a_long_entry_that_a_new_leader_probes_with_goes_once)
     pass_ms(world, 20000);
     ck_assert_uint_eq(world_leader(world, SHARD), follower);
     ck_assert_uint_gt(replica_status(world_replica(world, behind, SHARD))->applied, first.reply.id);
-    ck_assert_uint_lt(peers_drained(node_peers(world->hosts[follower].node), behind),
-                      VALUE_BYTES_MAX * 3 / 2);
+    ck_assert_uint_eq(peers_drained(node_peers(world->hosts[follower].node), behind) / VALUE_BYTES_MAX, 1);
 }
 END_TEST
 

@@ -107,7 +107,7 @@ START_TEST(an_urgent_frame_overtakes_bulk_the_stream_has_no_room_for)
     ck_assert_uint_gt(queue.bulk_bytes, 0); /* most of it waits here */
     ck_assert_uint_le(out->unsent, QUEUE_CHUNK_BYTES);
     ck_assert_int_eq(put(777, 100, true), DKV_OK);
-    queue_flush(&queue, out); /* the stream is full, but urgent goes on */
+    queue_flush(&queue, out); /* the stream is full: it is the next to go */
     while (queue.bulk_bytes > 0) {
         pipe_deliver(wire, PIPE_B, 300000);
         queue_flush(&queue, out);
