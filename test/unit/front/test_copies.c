@@ -240,7 +240,9 @@ START_TEST(a_long_entry_that_a_new_leader_probes_with_goes_once)
     pass_ms(world, 20000);
     ck_assert_uint_eq(world_leader(world, SHARD), follower);
     ck_assert_uint_gt(replica_status(world_replica(world, behind, SHARD))->applied, first.reply.id);
-    ck_assert_uint_eq(peers_drained(node_peers(world->hosts[follower].node), behind) / VALUE_BYTES_MAX, 1);
+    uint64_t sent = peers_drained(node_peers(world->hosts[follower].node), behind);
+    ck_assert_uint_gt(sent, VALUE_BYTES_MAX);
+    ck_assert_uint_lt(sent, VALUE_BYTES_MAX * 3 / 2);
 }
 END_TEST
 

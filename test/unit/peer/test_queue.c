@@ -157,6 +157,7 @@ START_TEST(bulk_over_its_bound_is_refused_and_comes_back_when_there_is_room)
     ck_assert_int_eq(put(1000, 100, true), DKV_OK); /* urgent has room of its own */
     while (hearer.count < 2) {                      /* the urgent one, and one of the others */
         queue_flush(&queue, out);
+        ck_assert_uint_lt(out->unsent, (size_t)2 * QUEUE_CHUNK_BYTES);
         pipe_run(wire);
     }
     ck_assert_int_eq(put(taken, 1u << 20, false), DKV_OK);
