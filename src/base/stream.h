@@ -32,7 +32,8 @@ struct stream_ops {
     void (*write)(struct stream *s, struct buf *data);
     /* Stop or resume on_data (backpressure). Streams start reading. */
     void (*pause)(struct stream *s, bool paused);
-    /* Close; with linger what was written is still sent. on_close follows. Twice is fine. */
+    /* Close; with linger what was written is still sent, without it is freed at once. on_close follows. Twice
+     * is fine. */
     void (*close)(struct stream *s, bool linger);
     /* How long the other end's machine takes to acknowledge, microseconds, smoothed; 0: not known. May be
      * NULL. */

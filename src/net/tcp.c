@@ -48,8 +48,9 @@ struct tcp {
     enum tcp_state state;
     uv_tcp_t handle;
     uv_connect_t connect;
-    dkv_err err;    /* what on_close will say */
-    uint32_t lowat; /* lowat.h; 0: the kernel holds what it likes */
+    dkv_err err;        /* what on_close will say */
+    uint32_t lowat;     /* lowat.h; 0: the kernel holds what it likes */
+    struct link writes; /* that libuv has */
 
     /* lingering */
     struct link link; /* in net->lingering */
@@ -64,6 +65,7 @@ struct tcp {
 /* What the kernel did not take at once. */
 struct tcp_write {
     uv_write_t req;
+    struct link link; /* in writes */
     struct buf data;
     size_t bytes; /* the part of data that is still to go */
     uint64_t begun_ms;
@@ -101,6 +103,16 @@ static void tcp_on_closed(uv_handle_t *handle)
     net_thing_gone(&t->thing);
 }
 
+/* The owner may close it to make room, and use that room in this turn; libuv hands the writes back only at
+ * the turn's end. Its manual wants their bytes kept until then, but on Unix uv_close() has closed the socket,
+ * and nothing reads them again. */
+static void tcp_drop_unsent(struct tcp *t)
+{
+    for (struct link *item = t->writes.next; item != &t->writes; item = item->next) {
+        buf_fini(&CONTAINER(item, struct tcp_write, link)->data);
+    }
+}
+
 void tcp_close(struct tcp *t, dkv_err err)
 {
     if (t->state == TCP_STATE_CLOSING) {
@@ -110,6 +122,7 @@ void tcp_close(struct tcp *t, dkv_err err)
     t->err = err;
     list_remove(&t->link);
     uv_close((uv_handle_t *)&t->handle, tcp_on_closed);
+    tcp_drop_unsent(t);
 }
 
 /* A read or a write has failed with that error of libuv. */
@@ -209,8 +222,10 @@ static void tcp_linger(struct tcp *t, dkv_err err)
 /* A kernel that cannot be told holds more. */
 static void tcp_set_lowat(struct tcp *t, uint32_t bytes)
 {
-    t->lowat = bytes;
-    (void)setsockopt(tcp_fd(t), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+    if (bytes != t->lowat) {
+        t->lowat = bytes;
+        (void)setsockopt(tcp_fd(t), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+    }
 }
 
 static void tcp_fit_lowat(struct tcp *t, const struct tcp_write *w)
@@ -228,6 +243,7 @@ static void tcp_on_written(uv_write_t *req, int status)
     if (status == 0 && t->lowat != 0) {
         tcp_fit_lowat(t, w);
     }
+    list_remove(&w->link);
     buf_fini(&w->data);
     mem_free(w);
     if (status < 0) {
@@ -257,15 +273,16 @@ static int tcp_write_rest(struct tcp *t, struct buf *data, size_t from)
         mem_free(w);
         return UV_ENOMEM;
     }
-    t->stream.unsent += w->bytes;
     uv_buf_t rest = {.base = (char *)w->data.data + from, .len = w->bytes};
     int rc = uv_write(&w->req, (uv_stream_t *)&t->handle, &rest, 1, tcp_on_written);
     if (rc < 0) {
-        t->stream.unsent -= w->bytes;
         buf_fini(&w->data);
         mem_free(w);
+        return rc;
     }
-    return rc;
+    t->stream.unsent += w->bytes;
+    list_push(&t->writes, &w->link);
+    return 0;
 }
 
 /* The same. */
@@ -388,6 +405,7 @@ struct tcp *tcp_new(struct net *n)
     }
     t->net = n;
     t->stream.ops = &tcp_ops;
+    list_init(&t->writes);
     uv_tcp_init(&n->loop, &t->handle);
     t->handle.data = t;
     net_thing_init(n, &t->thing, tcp_stop, true);

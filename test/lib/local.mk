@@ -1,5 +1,6 @@
 check_LIBRARIES += libtest.a
 libtest_a_SOURCES = \
+	test/lib/allocated.h \
 	test/lib/asserts.h \
 	test/lib/caught.c test/lib/caught.h \
 	test/lib/memdisk.c test/lib/memdisk.h \

@@ -2,6 +2,7 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "lib/allocated.h"
 #include "lib/asserts.h"
 #include "net/net_internal.h"
 
@@ -293,6 +294,28 @@ START_TEST(a_paused_stream_hears_nothing_until_it_is_resumed)
 }
 END_TEST
 
+static void flood_and_close(void)
+{
+    size_t before = allocated();
+    begin_flood_of_the_deaf();
+    struct buf more = end_bytes(&client, MUCH);
+    end_write(&client, &more);
+    ck_assert_uint_gt(allocated(), before + MUCH);
+    client.stop_at_close = true;
+    client.stream->ops->close(client.stream, false);
+    ck_assert_uint_lt(allocated(), before + CHUNK);
+}
+
+/* Who closes one to make room may use that room in the same turn. */
+START_TEST(what_a_closed_stream_had_to_send_is_freed_at_once)
+{
+    on_both = flood_and_close;
+    connect_both();
+    net_run(net);
+    ck_assert_int_eq(client.closed, 1);
+}
+END_TEST
+
 static void begin_flood_of_the_deaf_to_the_end(void)
 {
     begin_flood_of_the_deaf();
@@ -499,6 +522,7 @@ Suite *tcp_suite(void)
     tcase_add_test(t, ten_megabytes_come_back_through_backpressure);
     tcase_add_test(t, no_more_is_read_at_once_than_the_owner_wants);
     tcase_add_test(t, a_paused_stream_hears_nothing_until_it_is_resumed);
+    tcase_add_test(t, what_a_closed_stream_had_to_send_is_freed_at_once);
     tcase_add_test(t, a_dialed_stream_breaks_when_the_other_end_takes_nothing);
     tcase_add_loop_test(t, what_was_written_before_a_lingering_close_arrives, 0, 2);
     tcase_add_test(t, a_lingering_close_cuts_nothing_off_that_is_still_read);

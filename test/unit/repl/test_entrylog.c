@@ -3,14 +3,9 @@
 
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/allocated.h"
 #include "repl/entrylog.h"
 #include "repl/fifo.h"
-
-#include <malloc.h>
-
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-size_t __sanitizer_get_current_allocated_bytes(void); /* GCC brings no header that has it */
-#endif
 
 #define TWIN_MAX 5000u
 
@@ -179,16 +174,6 @@ START_TEST(of_a_stripped_log_is_left_what_a_naive_twin_has)
     entrylog_fini(&log);
 }
 END_TEST
-
-static size_t allocated(void)
-{
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-    return __sanitizer_get_current_allocated_bytes();
-#else
-    struct mallinfo2 all = mallinfo2();
-    return all.uordblks + all.hblkhd;
-#endif
-}
 
 /* A chunk of large entries has hundreds of MiB: it must not stay for the last of them. */
 START_TEST(what_is_cut_stripped_or_forgotten_is_freed)
