@@ -111,10 +111,10 @@ void replica_prefetch(const struct replica *r);
  * only for its identity: DKV_UNAVAILABLE.
  *
  * But a long write is neither judged nor logged while an earlier copy of it waits for its entry: it gets that
- * entry's answer. */
+ * entry's answer. While entries are slow to commit, mostly so does a short one. */
 void replica_write(struct replica *r, struct replica_write *op);
 
-/* Before that, at the replica of a shard. True: it is a long write of which a copy was applied; it needs no
+/* Before that, at the replica of a shard. True: it is such a write, and a copy of it was applied; it needs no
  * entry, and has that copy's answer as if its callback had been told DKV_OK. */
 bool replica_recall(const struct replica *r, struct replica_write *op, uint64_t now_ms);
 

@@ -32,6 +32,7 @@ struct replica {
     bool changed;    /* the state, since the last turn */
     bool doubt;      /* the state is in doubt: quarantine */
     bool is_started; /* replica_new() is over */
+    bool is_slow;    /* at the last turn, the first of proposed had waited long */
     enum expiry expiry;
     uint32_t level;  /* feature level of the node's map */
     uint64_t memory; /* what the state took at the last turn, */

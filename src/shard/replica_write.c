@@ -12,6 +12,13 @@
 
 #define PROPOSE_MAX 256u /* commands of one group_propose */
 
+/* A shard is slow while a write has waited so long for its entry. Senders wait longer before they repeat. */
+#define SLOW_MS 250u
+
+/* A short write's first copy is looked for among so many of the oldest: as many as long entries can be
+ * in flight, so that a flood of short writes to a slow shard costs each no more. */
+#define SEARCH_MAX (GROUP_INFLIGHT_BYTES / SHORT_BYTES)
+
 /* Entries that expire keys: one at a time, as long as that keeps up. While there is more to do a pause
  * follows each, in which the loop serves others; else an interval, whose expiries share one entry. Measured
  * with scripts/expire-many: with entries of 256 keys, each 20 ms, the writes of that second took twice as
@@ -57,12 +64,17 @@ void replica_answer_writes(struct replica *r, uint64_t index, uint64_t term,
     }
 }
 
-/* Copies come when answers are slow, and logging them would make those slower still. A short one costs less
- * than to search for the first copy of every write. What is short shrinks with the backlog of tests. */
+/* What is short shrinks with the backlog of tests. */
+static bool replica_is_long(const struct replica *r, const struct command *c)
+{
+    return c->value.len > r->config.backlog_bytes / (JOURNAL_BACKLOG_BYTES / SHORT_BYTES);
+}
+
+/* Copies come when answers are slow, and logging them would make those slower still. While they are not, a
+ * short one costs less than to search for the first copy of every write. */
 static bool replica_may_spare(const struct replica *r, const struct command *c)
 {
-    size_t short_bytes = r->config.backlog_bytes / (JOURNAL_BACKLOG_BYTES / SHORT_BYTES);
-    return c->value.len > short_bytes && write_id_is_set(&c->id) && !r->doubt;
+    return (r->is_slow || replica_is_long(r, c)) && write_id_is_set(&c->id) && !r->doubt;
 }
 
 bool replica_recall(const struct replica *r, struct replica_write *op, uint64_t now_ms)
@@ -82,7 +94,8 @@ static struct replica_write *replica_find_copy(const struct replica *r, const st
     if (!replica_may_spare(r, c)) {
         return NULL;
     }
-    for (struct link *item = r->proposed.next; item != &r->proposed; item = item->next) {
+    size_t left = replica_is_long(r, c) ? SIZE_MAX : SEARCH_MAX;
+    for (struct link *item = r->proposed.next; item != &r->proposed && left > 0; item = item->next, left--) {
         struct replica_write *op = CONTAINER(item, struct replica_write, link);
         if (op->command.id.sequence == c->id.sequence && op->term == r->status.term &&
             memcmp(op->command.id.client, c->id.client, sizeof c->id.client) == 0) {
@@ -114,6 +127,7 @@ void replica_write(struct replica *r, struct replica_write *op)
     if (op->has_joined) {
         op->index = first->index;
         op->term = first->term;
+        op->proposed_ms = first->proposed_ms;
     }
     replica_enlist(r, op->has_joined ? first->link.next : &r->queue, op);
 }
@@ -387,6 +401,8 @@ static bool replica_may_propose(const struct replica *r, bool is_sparing)
 void replica_turn(struct replica *r, uint64_t now_ms, bool is_sparing)
 {
     bool any = false;
+    r->is_slow = !list_empty(&r->proposed) &&
+                 now_ms >= CONTAINER(r->proposed.next, struct replica_write, link)->proposed_ms + SLOW_MS;
     if (r->changed) {
         r->memory = image_memory(&r->image);
         r->due = r->image.state == NULL ? UINT64_MAX : state_next_expiry(r->image.state);

@@ -1,4 +1,4 @@
-/* test_copies.c - long writes where answers are slow: their copies need no entries, and a leader without room
+/* test_copies.c - writes where answers are slow: their copies need no entries, and a leader without room
  * says whether it is only busy. */
 #include "base/limits.h"
 #include "lib/asserts.h"
@@ -98,6 +98,60 @@ START_TEST(a_long_copy_of_what_was_applied_waits_for_no_disk_and_needs_no_memory
     slow_disks(100);
     router_set_limits(world->hosts[leader].router, &(struct router_limits){.memory = 1});
     ck_assert_uint_eq(send(_i == 1 ? follower : leader, q, &copy), 0);
+    check_copy_is_answered_as_first();
+}
+END_TEST
+
+/* The first waits for its entry, or was applied while a later write still waits. */
+START_TEST(in_a_slow_shard_a_short_copy_needs_no_entry_either)
+{
+    static struct asked later;
+    const bool is_applied = _i == 1;
+    struct request q = write_of(1, 1, 1);
+    q.timeout_ms = 30000;
+    slow_disks(is_applied ? 0 : 1000);
+    ck_assert_uint_eq(send(leader, q, &first), 1);
+    slow_disks(1000);
+    ck_assert_uint_eq(send(leader, put("later", "v"), &later), 1);
+    pass_ms(world, 400);
+    ck_assert_int_eq(first.done, is_applied);
+    ck_assert_uint_eq(send(follower, q, &copy), 0);
+    pass_ms(world, 10000);
+    check_copy_is_answered_as_first();
+}
+END_TEST
+
+START_TEST(nor_does_that_of_a_write_without_a_value)
+{
+    static struct asked later;
+    struct request q = write_of(1, 1, 0);
+    q.op = OP_DELETE_PREFIX;
+    q.shard = SHARD;
+    ck_assert_int_eq(put_at(world, leader), DKV_OK);
+    ck_assert_uint_eq(send(leader, q, &first), 1);
+    slow_disks(1000);
+    send(leader, put("k", "again"), &later);
+    pass_ms(world, 400);
+    ck_assert_uint_eq(send(leader, q, &copy), 0);
+    ck_assert(copy.done && copy.reply.repeated);
+    ck_assert_uint_eq(copy.reply.count, 1);
+    pass_ms(world, 10000);
+}
+END_TEST
+
+START_TEST(the_first_of_a_short_copy_is_not_looked_for_behind_a_crowd)
+{
+    static struct asked crowd[GROUP_INFLIGHT_BYTES / SHORT_BYTES];
+    struct request q = write_of(1, 1, 1);
+    q.timeout_ms = 30000;
+    slow_disks(1000);
+    for (size_t i = 0; i < sizeof crowd / sizeof crowd[0]; i++) {
+        ask_begin(world, leader, put("other", "v"), &crowd[i]);
+    }
+    pass_ms(world, 400);
+    ck_assert_uint_eq(send(leader, q, &first), 1);
+    ck_assert_uint_eq(send(leader, q, &copy), 1);
+    pass_ms(world, 10000);
     check_copy_is_answered_as_first();
 }
 END_TEST
@@ -325,6 +379,9 @@ Suite *copies_suite(void)
     tcase_set_timeout(t, 60);
     tcase_add_loop_test(t, a_long_copy_waits_for_the_entry_of_the_first, 0, 3);
     tcase_add_loop_test(t, a_long_copy_of_what_was_applied_waits_for_no_disk_and_needs_no_memory, 0, 2);
+    tcase_add_loop_test(t, in_a_slow_shard_a_short_copy_needs_no_entry_either, 0, 2);
+    tcase_add_test(t, nor_does_that_of_a_write_without_a_value);
+    tcase_add_test(t, the_first_of_a_short_copy_is_not_looked_for_behind_a_crowd);
     tcase_add_test(t, an_answer_whose_time_is_over_is_not_recalled);
     tcase_add_loop_test(t, another_client_or_number_is_another_write, 0, 4);
     tcase_add_test(t, a_refusal_that_is_not_remembered_is_not_told_as_repeated);
