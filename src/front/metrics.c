@@ -255,16 +255,27 @@ static void metrics_followers(struct page *p)
 
 /* ---- the node ----------------------------------------------------------------------------------------- */
 
-static void metrics_links(struct page *p)
+static uint64_t link_is_up(struct node *n, uint32_t id)
 {
-    static const char name[] = "dkv_peer_up";
+    return node_is_reachable(n, id);
+}
+
+static uint64_t link_backlog(struct node *n, uint32_t id)
+{
+    return peers_backlog(node_peers(n), id);
+}
+
+/* A gauge for each other node. */
+static void metrics_links(struct page *p, const char *name, const char *help,
+                          uint64_t (*of)(struct node *n, uint32_t id))
+{
     const struct map *map = node_map(p->node);
-    page_family(p, name, "gauge", "1: this node has a link to that one, and hears from it.");
+    page_family(p, name, "gauge", help);
     for (uint32_t id = 1; id <= map->node_count; id++) {
         char labels[NODE_NAME_MAX + 16];
         if (id != node_self(p->node)) {
             snprintf(labels, sizeof labels, ",peer=\"%s\"", map_node(map, id)->name);
-            page_sample(p, name, labels, node_is_reachable(p->node, id));
+            page_sample(p, name, labels, of(p->node, id));
         }
     }
 }
@@ -311,7 +322,9 @@ static void metrics_node(struct page *p)
                 "Snapshots until their mark was durable: taken here, or received and installed.");
     page_durations(p, "dkv_snapshot_duration_seconds", ",op=\"take\"", &s.snapshots->taking);
     page_durations(p, "dkv_snapshot_duration_seconds", ",op=\"install\"", &s.snapshots->installing);
-    metrics_links(p);
+    metrics_links(p, "dkv_peer_up", "1: this node has a link to that one, and hears from it.", link_is_up);
+    metrics_links(p, "dkv_peer_backlog_bytes", "What waits here for room on the link to that node.",
+                  link_backlog);
     metrics_rtts(p);
     metrics_drift(p, s.drift);
     page_single(p, "dkv_disk_full", "gauge",

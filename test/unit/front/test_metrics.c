@@ -202,6 +202,14 @@ static void do_slow_the_network(void)
     net_sim_set_rtt(world->net, 1234567);
 }
 
+static void do_overload_a_link(void)
+{
+    static const uint8_t body[VALUE_BYTES_MAX];
+    net_sim_narrow(world->net, 3, 100000);
+    ck_assert(peers_send(node_peers(world->hosts[here].node), 3,
+                         &(struct frame){.kind = FRAME_REPLY, .body = slice_of(body, sizeof body)}, false));
+}
+
 /* 0xc1 is no msgpack. */
 static void do_say_nonsense(void)
 {
@@ -309,6 +317,7 @@ static const struct {
     {do_put, "dkv_forwarded_total", "", false},
     {do_put, "dkv_memory_bytes", "", false},
     {do_slow_the_network, "dkv_peer_rtt_seconds", "peer=\"n3\"", false},
+    {do_overload_a_link, "dkv_peer_backlog_bytes", "peer=\"n3\"", false},
     {do_say_nonsense, "dkv_bad_input_total", "iface=\"native\",kind=\"malformed\"", false},
     {do_claim_too_much, "dkv_bad_input_total", "iface=\"native\",kind=\"too_large\"", false},
     {do_never_end, "dkv_bad_input_total", "iface=\"native\",kind=\"too_slow\"", false},
