@@ -119,7 +119,7 @@ int cmd_shard_show(struct ctl *ctl, int argc, char **argv)
     code = 0;
     if (session_status(ctl, &s, &rep) != DKV_OK) {
         code = out_failed("shard show", &rep);
-    } else if (shard == 0 ? status_view_meta(&s, &v) : status_view_find(&s, shard, &v)) {
+    } else if (status_view_find(&s, shard, &v)) {
         shard_show(ctl, &v);
     } else {
         out_error("shard show: there is no shard %u", (unsigned)shard);

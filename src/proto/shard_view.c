@@ -131,13 +131,11 @@ uint64_t status_view_keys(const struct status_view *s)
     return keys;
 }
 
-bool status_view_meta(const struct status_view *s, struct shard_view *out)
-{
-    return shard_view_read(s->meta, out);
-}
-
 bool status_view_find(const struct status_view *s, uint64_t shard, struct shard_view *out)
 {
+    if (shard == 0) {
+        return shard_view_read(s->meta, out);
+    }
     for (uint32_t i = 0; i < s->count; i++) {
         if (status_view_at(s, i, out) && out->id == shard) {
             return true;

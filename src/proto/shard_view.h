@@ -83,10 +83,7 @@ bool status_view_has_node(const struct status_view *s, struct slice name);
 /* The keys of all its shards, as far as they are known. */
 uint64_t status_view_keys(const struct status_view *s);
 
-/* The meta group; false: the answer does not have it. */
-bool status_view_meta(const struct status_view *s, struct shard_view *out);
-
-/* False: the answer does not have that shard. */
+/* Shard 0 is the meta group. False: the answer does not have that one. */
 bool status_view_find(const struct status_view *s, uint64_t shard, struct shard_view *out);
 void status_view_fini(struct status_view *s);
 
