@@ -52,14 +52,15 @@
 #define META_GROUP    0u /* group 0 holds the map; shards are 1..n */
 
 /* one request */
-#define PACK_DEPTH_MAX    16u
-#define PACK_ITEMS_MAX    131072u      /* items of one msgpack message: a status of all shards fits */
-#define SCAN_KEYS_MAX     1000u        /* of one page */
-#define SCAN_BYTES_MAX    (512u << 10) /* of one page, at least one item */
-#define REQUEST_BYTES_MAX (VALUE_BYTES_MAX + 2 * KEY_BYTES_MAX + 65536u)
-#define REPLY_BYTES_MAX   (SCAN_BYTES_MAX + VALUE_BYTES_MAX + 2 * KEY_BYTES_MAX + 65536u)
-#define METRICS_BYTES_MAX (SCAN_BYTES_MAX + VALUE_BYTES_MAX) /* of one text */
-#define TIMEOUT_MS_MAX    600000u
+#define PACK_DEPTH_MAX     16u
+#define PACK_ITEMS_MAX     131072u      /* items of one msgpack message: a status of all shards fits */
+#define SCAN_KEYS_MAX      1000u        /* of one page */
+#define SCAN_BYTES_MAX     (512u << 10) /* of one page, at least one item */
+#define REQUEST_BYTES_MAX  (VALUE_BYTES_MAX + 2 * KEY_BYTES_MAX + 65536u)
+#define REPLY_BYTES_MAX    (SCAN_BYTES_MAX + VALUE_BYTES_MAX + 2 * KEY_BYTES_MAX + 65536u)
+#define METRICS_BYTES_MAX  (SCAN_BYTES_MAX + VALUE_BYTES_MAX) /* of one text */
+#define TIMEOUT_MS_MAX     600000u
+#define TIMEOUT_MS_DEFAULT 5000u /* --timeout, ?timeout= */
 
 /* A request or an answer up to here is short: it is served at once, and also when the memory for long ones is
  * used up. A connection that holds no more is never closed for what it holds. */

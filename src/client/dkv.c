@@ -8,11 +8,10 @@
  * them, and those that nobody waits for are freed. */
 #include "client/dkv_internal.h"
 
+#include "base/limits.h"
 #include "base/mem.h"
 
 #include <unistd.h>
-
-#define TIMEOUT_MS_DEFAULT 5000u
 
 static const struct refusal child = {DKV_CANCELED,
                                      "the client belongs to the process that opened it, not to its child"};

@@ -241,7 +241,7 @@ static int ctl_settle(struct ctl *ctl)
     if (ctl_settle_consistency(ctl) != CTL_GO) {
         return CTL_EXIT_USAGE;
     }
-    ctl->timeout_ms = ctl->timeout_given_ms == UINT64_MAX ? CTL_TIMEOUT_MS : ctl->timeout_given_ms;
+    ctl->timeout_ms = ctl->timeout_given_ms == UINT64_MAX ? TIMEOUT_MS_DEFAULT : ctl->timeout_given_ms;
     if (ctl->timeout_ms < 1 || ctl->timeout_ms > TIMEOUT_MS_MAX) {
         out_error("--timeout has to be from 1ms to %us", TIMEOUT_MS_MAX / 1000);
         return CTL_EXIT_USAGE;

@@ -17,9 +17,8 @@
 
 enum ctl_output { OUTPUT_SIMPLE, OUTPUT_JSON, OUTPUT_JSONL, OUTPUT_TABLE, OUTPUT_RAW };
 
-#define CTL_TIMEOUT_MS 5000u
-#define CTL_ENV        "DKVCTL_" /* before the name of a flag, as a variable */
-#define CTL_ROWS_MAX   32        /* flags of a command, with the global ones */
+#define CTL_ENV      "DKVCTL_" /* before the name of a flag, as a variable */
+#define CTL_ROWS_MAX 32        /* flags of a command, with the global ones */
 
 struct seen;
 struct session;

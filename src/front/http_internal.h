@@ -146,9 +146,10 @@ bool http_answer_page(struct http_call *c, struct buf *allowed);
 
 /* ---- http_terms.c: what requests for data have in common ---------------------------------------------- */
 
-bool http_terms_origin(struct http_call *c); /* no page of another origin has led here */
-bool http_terms_read(struct http_call *c);   /* that; consistency, age, session */
-bool http_terms_write(struct http_call *c);  /* conditions, identity, session */
+bool http_terms_timeout(struct http_call *c); /* how long the answer may take */
+bool http_terms_origin(struct http_call *c);  /* no page of another origin has led here */
+bool http_terms_read(struct http_call *c);    /* that; consistency, age, session */
+bool http_terms_write(struct http_call *c);   /* conditions, identity, session */
 /* As http_answer(), of the value that a get found: 200; 304, without the body, if the client has it
  * (If-None-Match); 412 if it wants another (If-Match). */
 void http_answer_value(struct http_call *c, const struct reply *reply, const char *type, struct buf *body);

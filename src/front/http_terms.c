@@ -8,7 +8,15 @@
 #include "base/limits.h"
 #include "front/once.h"
 
-#define HTTP_TIMEOUT_MS 5000u
+bool http_terms_timeout(struct http_call *c)
+{
+    uint64_t timeout_ms = TIMEOUT_MS_DEFAULT;
+    if (!http_take_ms(c, PARAM_TIMEOUT, TIMEOUT_MS_MAX, &timeout_ms)) {
+        return false;
+    }
+    c->call.request.timeout_ms = (uint32_t)timeout_ms;
+    return true;
+}
 
 /* Of a session, or a cursor: text into the bytes that the router takes. */
 static bool http_take_token(struct http_call *c, struct slice text)
@@ -19,12 +27,10 @@ static bool http_take_token(struct http_call *c, struct slice text)
 static bool http_terms_common(struct http_call *c)
 {
     struct request *q = &c->call.request;
-    uint64_t timeout_ms = HTTP_TIMEOUT_MS;
     struct slice session;
-    if (!http_take_ms(c, PARAM_TIMEOUT, TIMEOUT_MS_MAX, &timeout_ms)) {
+    if (!http_terms_timeout(c)) {
         return false;
     }
-    q->timeout_ms = (uint32_t)timeout_ms;
     if (http_head_get(&c->web->head, "X-DKV-Session", &session) && !http_take_token(c, session)) {
         return http_refuse(c, "\"header\",\"X-DKV-Session\"", "Input should be what an answer said",
                            "value_error");

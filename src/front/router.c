@@ -21,13 +21,12 @@
 #include "front/watch_internal.h"
 #include "proto/native.h"
 
-#define TIMEOUT_MS_DEFAULT 5000u
-#define SILENCE_MS         2000u /* so long a node is waited for at first, however long elections take */
-#define PATIENCE_PART      4u    /* of its time: less than the third after which our clients ask elsewhere */
-#define RETRY_MS           10u
-#define LENGTHY_US         1000u  /* for answers that take long, before others have their turn */
-#define PAGES_US_MAX       25000u /* for pages, when others have taken that long; */
-#define PAGES_PART         8u     /* and no more of an election timeout */
+#define SILENCE_MS    2000u /* so long a node is waited for at first, however long elections take */
+#define PATIENCE_PART 4u    /* of its time: less than the third after which our clients ask elsewhere */
+#define RETRY_MS      10u
+#define LENGTHY_US    1000u  /* for answers that take long, before others have their turn */
+#define PAGES_US_MAX  25000u /* for pages, when others have taken that long; */
+#define PAGES_PART    8u     /* and no more of an election timeout */
 
 #define GUEST_BYTES 2048u /* with a request of up to some 1,100 bytes */
 #define GUESTS_KEPT 4096u
