@@ -19,6 +19,6 @@ uint64_t backoff_until(struct rng *rng, const struct client_call *call, uint64_t
         enough_ms += waited_ms;
     }
     bool is_last =
-        op_is_change(call->request.op) && !call->in_doubt && next_ms + enough_ms > call->deadline_ms;
+        op_has_effect(call->request.op) && !call->in_doubt && next_ms + enough_ms > call->deadline_ms;
     return is_last ? call->deadline_ms : next_ms;
 }

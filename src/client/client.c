@@ -16,7 +16,7 @@
  *   - the connection breaks: its calls wait again; writes it sent without identity are DKV_UNKNOWN;
  *   - calls go unanswered for too long (patience.c): the connection is left, its calls wait again; writes
  *     without identity stay with it;
- *   - the deadline: DKV_UNKNOWN for a write that was sent, DKV_UNAVAILABLE for all else. */
+ *   - the deadline: DKV_UNKNOWN for a write or transfer that was sent, DKV_UNAVAILABLE for all else. */
 #include "client/client_internal.h"
 
 #include "base/deadline.h"
@@ -102,11 +102,13 @@ static void client_fail(struct client_core *core, struct client_call *call, dkv_
     client_finish(core, call);
 }
 
-/* A write was sent and there will be no answer. */
+/* What has an effect was sent, and there will be no answer. */
 static void client_lose(struct client_core *core, struct client_call *call, const char *why)
 {
     char text[CLIENT_WHY_BYTES];
-    client_say_where(call->endpoint, slice_str(why), "; the write may have happened or may yet happen", text);
+    const char *more = op_is_write(call->request.op) ? "; the write may have happened or may yet happen"
+                                                     : "; it may have happened or may yet happen";
+    client_say_where(call->endpoint, slice_str(why), more, text);
     client_fail(core, call, DKV_UNKNOWN, text);
 }
 
@@ -129,11 +131,17 @@ static void client_review_deadline(struct client_core *core, struct client_call 
     }
 }
 
-/* The last copy may be applied, or not: from now on only the log's own answer counts, while it is remembered.
- */
+/* Whether another copy may follow one of which nobody knows what became. */
+static bool client_may_copy(const struct client_call *call)
+{
+    return call->counts || !op_is_change(call->request.op);
+}
+
+/* The last copy may have its effect, or not: from now on no refusal counts. Of a write only the log's own
+ * answer does, while it is remembered. */
 static void client_doubt(struct client_core *core, struct client_call *call)
 {
-    if (call->in_doubt) {
+    if (call->in_doubt || !op_has_effect(call->request.op)) {
         return;
     }
     call->in_doubt = true;
@@ -155,11 +163,8 @@ static void client_move(struct client_core *core, struct link *calls, uint64_t n
     for (struct link *item = calls->next; item != calls; item = next) {
         next = item->next;
         struct client_call *call = client_of_queue(item);
-        bool change = op_is_change(call->request.op);
-        if (change && call->counts) {
+        if (client_may_copy(call)) {
             client_doubt(core, call);
-        }
-        if (!change || call->counts) {
             client_wait_again(core, call, now_ms);
         }
     }
@@ -230,8 +235,8 @@ static bool client_may_repeat(const struct client_core *core, const struct clien
     if (err == DKV_LIMIT && call->request.op == OP_WATCH) { /* each node has room of its own for watches */
         return call->attempts < core->endpoint_count;
     }
-    if (err == DKV_UNKNOWN) { /* a read changes nothing, whatever became of it */
-        return call->counts || !op_is_change(call->request.op);
+    if (err == DKV_UNKNOWN) {
+        return client_may_copy(call);
     }
     if (err == DKV_TOO_LATE && call->counts && identity_is_late(call, now_ms)) {
         return true; /* the next copy has a time of its own */
@@ -278,7 +283,7 @@ static void client_take_answer(struct client_core *core, struct client_conn *con
         client_finish(core, call);
         return;
     }
-    if (rep->err == DKV_UNKNOWN && call->counts) {
+    if (rep->err == DKV_UNKNOWN) {
         client_doubt(core, call);
     }
     const char *what = err_text(reply_outcome(call->request.op, rep));
@@ -468,10 +473,10 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
         client_note(core, &core->conns[call->conn], slice_str(why), false);
         client_note_silence(core, call, had_ms, now_ms);
     }
-    if (!call->sent || !op_is_change(call->request.op)) {
+    if (!call->sent || !op_has_effect(call->request.op)) {
         client_fail(core, call, DKV_UNAVAILABLE,
                     core->last[0] != '\0' ? core->last : "no endpoint answered in time");
-    } else if (!call->flying && core->last_is_answer) {
+    } else if (core->last_is_answer && !(call->flying && op_is_change(call->request.op))) {
         char text[2 * CLIENT_WHY_BYTES];
         snprintf(text, sizeof text, "an earlier copy may have happened or may yet happen; then %s",
                  core->last);
@@ -588,7 +593,7 @@ static bool client_send_one(struct client_core *core, struct client_conn *conn, 
 static bool client_send_to(struct client_core *core, struct client_conn *conn, struct client_call *call,
                            uint64_t now_ms)
 {
-    if (call->in_doubt && !conn->clock.counts) {
+    if (call->in_doubt && call->counts && !conn->clock.counts) {
         client_lose(core, call, "the next node cannot tell whether it was applied");
     } else if (conn->clock.node_ms == 0 && request_is_new(&call->request)) {
         client_fail(core, call, DKV_UNSUPPORTED,
@@ -723,7 +728,7 @@ void client_core_cancel(struct client_core *core)
     core->stopped = true;
     while (!list_empty(&core->order)) {
         struct client_call *call = client_of_order(core->order.next);
-        if (call->sent && op_is_change(call->request.op)) {
+        if (call->sent && op_has_effect(call->request.op)) {
             client_lose(core, call, "the client was closed");
         } else {
             client_fail(core, call, DKV_CANCELED, "canceled");

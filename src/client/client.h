@@ -16,10 +16,12 @@
  * A read is also repeated when the connection broke, and so is a write, with the same identity, when the
  * node's HELLO said that writes are applied once: its second copy is answered what the first one was (struct
  * write_id). Else, and at the deadline, a write that was sent and not answered is DKV_UNKNOWN, and so it is
- * WRITE_LIFE_MS after a copy of which nobody knows was sent: the shard may forget it then. An endpoint that
- * leaves requests unanswered for a third of the timeout (2 s at most) is left for the next one: its reads
- * move, and its writes where they may be repeated. The only one is dialed anew when a call has ended so.
- * That time does not count while a long request is still arriving there.
+ * WRITE_LIFE_MS after a copy of which nobody knows was sent: the shard may forget it then. A transfer is
+ * repeated like a read, and at the deadline DKV_UNKNOWN like a write.
+ *
+ * An endpoint that leaves requests unanswered for a third of the timeout (2 s at most) is left for the next
+ * one: its reads move, and its writes where they may be repeated. The only one is dialed anew when a call has
+ * ended so. That time does not count while a long request is still arriving there.
  *
  * A watch with a cursor is a poll: its node may wait for events for two thirds of that patience, which leaves
  * the last third for the way there and back. It ends after three times the patience, as nothing is lost by

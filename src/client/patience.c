@@ -32,7 +32,7 @@ uint64_t patience_deadline_ms(const struct client_core *core, const struct clien
 {
     const struct request *req = &call->request;
     uint64_t end_ms = call->begun_ms + (req->timeout_ms != 0 ? req->timeout_ms : core->timeout_ms);
-    if (call->in_doubt) {
+    if (call->in_doubt && call->counts) {
         return deadline_earlier(end_ms, call->doubt_ms + WRITE_LIFE_MS);
     }
     if (!patience_is_poll(req)) {

@@ -81,6 +81,20 @@ int cmd_leader_list(struct ctl *ctl, int argc, char **argv)
 
 /* ---- transfer ----------------------------------------------------------------------------------------- */
 
+/* A request without an heir names the leader, or each copy of it would hand over again, perhaps back. */
+static dkv_err leader_name_source(struct ctl *ctl, struct request *req, char name[NODE_NAME_MAX],
+                                  struct reply *rep)
+{
+    struct status_view s = {0};
+    struct shard_view v;
+    if (session_status(ctl, &s, rep) == DKV_OK && status_view_find(&s, req->shard, &v) && v.leader.len > 0 &&
+        v.leader.len <= NODE_NAME_MAX) {
+        req->from = slice_of(memcpy(name, v.leader.data, v.leader.len), v.leader.len);
+    }
+    status_view_fini(&s);
+    return rep->err;
+}
+
 int cmd_leader_transfer(struct ctl *ctl, int argc, char **argv)
 {
     struct arg_input in = {.argc = argc, .argv = argv};
@@ -97,7 +111,9 @@ int cmd_leader_transfer(struct ctl *ctl, int argc, char **argv)
     if (req.key.len > NODE_NAME_MAX || (in.operands == 2 && req.key.len == 0)) {
         return ctl_usage_error(ctl, "NODE has to have 1 to %u bytes", NODE_NAME_MAX);
     }
-    if (session_call(ctl, &req, &rep) != DKV_OK) {
+    char leader[NODE_NAME_MAX];
+    if ((req.key.len == 0 && leader_name_source(ctl, &req, leader, &rep) != DKV_OK) ||
+        session_call(ctl, &req, &rep) != DKV_OK) {
         return out_failed("leader transfer", &rep);
     }
     if (out_is_json(ctl)) {

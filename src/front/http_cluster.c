@@ -121,27 +121,39 @@ static void http_on_leader(struct http_call *c, const struct reply *reply)
     http_answer_json(c, 200, &body);
 }
 
-/* {"shard": N, "node": NAME}; without a node: to the best. */
+/* Add the name that a member of the body has, if there is that member, to the call's value. */
+static bool http_take_node(struct http_call *c, struct slice member, const char *where)
+{
+    size_t begin = c->value.len;
+    return member.data == NULL ||
+           (json_text_bytes(member, &c->value) == DKV_OK && c->value.len - begin <= NODE_NAME_MAX) ||
+           http_refuse(c, where, "Input should be the name of a node", "string_type");
+}
+
+/* {"shard": N, "node": NAME, "from": NAME}; without a node: to the best, unless another than from leads. */
 void http_leader(struct http_call *c)
 {
-    static const char *const names[] = {"shard", "node", NULL};
+    static const char *const names[] = {"shard", "node", "from", NULL};
     struct request *q = &c->call.request;
-    struct slice members[2] = {{0}};
+    struct slice members[3] = {{0}};
     uint64_t shard = 0;
-    if (!http_check_body(c) || !http_find_members(c, names, members)) {
+    if (!http_terms_timeout(c) || !http_check_body(c) || !http_find_members(c, names, members)) {
         return;
     }
-    if (!json_text_number(members[0], &shard) || shard == 0 || shard >= SHARDS_MAX) {
+    if (!json_text_number(members[0], &shard) || shard >= SHARDS_MAX) {
         http_refuse(c, "\"body\",\"shard\"", "Input should be the number of a shard", "int_type");
         return;
     }
-    if (members[1].data != NULL &&
-        (json_text_bytes(members[1], &c->value) != DKV_OK || c->value.len > NODE_NAME_MAX)) {
-        http_refuse(c, "\"body\",\"node\"", "Input should be the name of a node", "string_type");
+    if (!http_take_node(c, members[1], "\"body\",\"node\"")) {
+        return;
+    }
+    size_t node_len = c->value.len;
+    if (!http_take_node(c, members[2], "\"body\",\"from\"")) {
         return;
     }
     q->op = OP_TRANSFER;
     q->shard = (uint32_t)shard;
-    q->key = buf_slice(&c->value);
+    q->key = slice_of(c->value.data, node_len);
+    q->from = buf_since(&c->value, node_len);
     http_ask(c, http_on_leader);
 }

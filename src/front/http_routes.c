@@ -27,7 +27,7 @@ static const struct http_route http_routes[] = {
     {"GET", "/v1/members", 0, http_members},
     {"GET", "/v1/ring", 0, http_ring},
     {"GET", "/v1/ring/", 0, http_locate},
-    {"POST", "/v1/leader", 0, http_leader},
+    {"POST", "/v1/leader", BIT_OF(TIMEOUT), http_leader},
     {"GET", "/health", 0, http_health},
     {"GET", "/livez", 0, http_livez},
     {"GET", "/readyz", BIT_OF(VERBOSE), http_readyz},

@@ -7,9 +7,8 @@
 #include "proto/shard_view.h"
 
 /* The node a request names; false: it was answered, there is none. An empty name is node 0. */
-static bool leaders_find_node(struct router_call *call, uint32_t *id)
+static bool leaders_find_node(struct router_call *call, struct slice name, uint32_t *id)
 {
-    struct slice name = call->request.key;
     const struct map_node *node = map_node_named(node_map(call->router->config.node), name);
     *id = node == NULL ? 0 : node->id;
     if (node == NULL && name.len > 0) {
@@ -25,15 +24,24 @@ static bool leaders_leads(const struct router_call *call)
     return replica != NULL && replica_status(replica)->role == ROLE_LEADER;
 }
 
+/* Busy: a node that has passed it on for a part of its time is to ask again. */
+static void leaders_fail_busy(struct router_call *call)
+{
+    static const char why[] = "the hand-over is still under way: over a full link it needs a longer timeout";
+    router_answer(call, &(struct reply){.err = DKV_UNAVAILABLE, .detail = slice_str(why), .busy = true});
+}
+
 /* The leader here has begun to hand over: how far is it? */
 static void leaders_follow_transfer(struct router_call *call, uint32_t to)
 {
     struct node *n = call->router->config.node;
     uint32_t leader = node_leader(n, call->shard);
-    struct replica *replica = node_replica(n, call->shard);
+    bool goes_on = node_await_transfer(n, call->shard, to);
     struct reply reply = {.err = DKV_OK};
-    if (leader == 0 || (leader == node_self(n) && replica_status(replica)->transferring)) {
+    if (leader == 0 || (goes_on && router_now(call->router) < call->deadline_ms)) {
         router_wait(call);
+    } else if (goes_on) {
+        leaders_fail_busy(call);
     } else if (leader == to || (to == 0 && leader != node_self(n))) {
         router_answer(call, &reply);
     } else {
@@ -50,13 +58,19 @@ static bool leaders_awaits_followers(const struct router_call *call)
     return router_now(r) < deadline_earlier(since_ms + r->config.election_ms, call->patience_ms);
 }
 
+static void leaders_await_transfer(struct router_call *call)
+{
+    call->begun = true;
+    call->in_doubt = true;
+    call->patience_ms = call->deadline_ms;
+    router_wait(call);
+}
+
 static void leaders_begin_transfer(struct router_call *call, uint32_t to)
 {
     dkv_err err = node_transfer(call->router->config.node, call->shard, to);
     if (err == DKV_OK) {
-        call->begun = true;
-        call->patience_ms = call->deadline_ms;
-        router_wait(call);
+        leaders_await_transfer(call);
     } else if (err == DKV_NOT_FOUND) {
         router_fail(call, DKV_BAD_REQUEST, "that node has no voting replica of the shard");
     } else if (err == DKV_NO_SPACE) {
@@ -72,27 +86,39 @@ static void leaders_begin_transfer(struct router_call *call, uint32_t to)
     }
 }
 
+/* This node leads, and stays: is it the one asked for, or not the one to be relieved (a late copy)? */
+static bool leaders_is_as_wanted(const struct router_call *call, uint32_t to, uint32_t from)
+{
+    struct node *n = call->router->config.node;
+    bool is_wanted = to == 0 ? from != 0 && from != node_self(n) : to == node_self(n);
+    return is_wanted && !replica_status(node_replica(n, call->shard))->transferring;
+}
+
 void leaders_transfer(struct router_call *call)
 {
     struct node *n = call->router->config.node;
     struct reply reply = {.err = DKV_OK};
     uint32_t to = 0;
+    uint32_t from = 0;
     call->shard = call->request.shard;
     if (map_shard(node_map(n), call->shard) == NULL) {
         router_fail(call, DKV_BAD_REQUEST, "there is no such shard");
         return;
     }
-    if (!leaders_find_node(call, &to)) {
+    if (!leaders_find_node(call, call->request.key, &to) ||
+        !leaders_find_node(call, call->request.from, &from)) {
         return;
     }
     if (call->begun) {
         leaders_follow_transfer(call, to);
     } else if (!leaders_leads(call)) {
         router_pass_on(call);
+    } else if (leaders_is_as_wanted(call, to, from)) {
+        router_answer(call, &reply);
+    } else if (node_await_transfer(n, call->shard, to)) {
+        leaders_await_transfer(call); /* mostly the same request again, of one who has heard nothing */
     } else if (replica_status(node_replica(n, call->shard))->transferring) {
         router_again(call, DKV_NOT_LEADER); /* whoever leads after that is asked */
-    } else if (to == node_self(n)) {
-        router_answer(call, &reply);
     } else {
         leaders_begin_transfer(call, to);
     }
@@ -234,7 +260,7 @@ void leaders_replace(struct router_call *call)
         leaders_follow_replace(call);
         return;
     }
-    if (!leaders_find_node(call, &node)) {
+    if (!leaders_find_node(call, call->request.key, &node)) {
         return;
     }
     if (!leaders_leads(call)) {

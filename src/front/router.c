@@ -139,6 +139,9 @@ void router_answer(struct router_call *call, struct reply *reply)
     }
     outage_note(call, reply);
     finds_end(call, reply);
+    if (call->in_doubt && call->request.op == OP_TRANSFER && reply->err != DKV_OK) {
+        reply->err = DKV_UNKNOWN; /* whatever stopped the last attempt: a hand-over that has begun goes on */
+    }
     if (!call->request.forwarded && call->request.op != OP_READ_INDEX) {
         reply->log_time = 0; /* no business of clients */
     }
@@ -294,6 +297,16 @@ static void router_note_silence(struct router *r, uint32_t node, uint64_t now)
     }
 }
 
+/* A transfer that may have begun stays in doubt, and is tried again like one that has not. */
+static dkv_err router_note_doubt(struct router_call *call, dkv_err err)
+{
+    if (err != DKV_UNKNOWN || call->request.op != OP_TRANSFER) {
+        return err;
+    }
+    call->in_doubt = true;
+    return DKV_UNAVAILABLE;
+}
+
 static void router_on_forwarded(struct forward *f, const struct reply *reply)
 {
     struct router_call *call = CONTAINER(f, struct router_call, forward);
@@ -302,7 +315,8 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
     if (call->request.detour) {
         detour_heard(call, reply);
     }
-    bool failed = reply->node.len == 0 || reply->err == DKV_UNAVAILABLE || reply->err == DKV_NOT_LEADER;
+    dkv_err err = router_note_doubt(call, reply->err);
+    bool failed = reply->node.len == 0 || err == DKV_UNAVAILABLE || err == DKV_NOT_LEADER;
     bool counts = failed && !detour_is_probe(call);
     if (counts && !reply->busy) {
         router_note_failure(r, call->shard, f->node);
@@ -311,18 +325,17 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
         now >= call->stage_ms + deadline_earlier(r->config.election_ms, SILENCE_MS)) {
         router_note_silence(r, f->node, now);
     }
-    bool is_verdict = reply->node.len > 0 && op_is_for_leader(call->request.op);
-    if (reply->err == DKV_UNAVAILABLE && !is_verdict && now >= call->patience_ms &&
-        router_has_second_try(call)) {
+    bool is_verdict = reply->node.len > 0 && op_is_for_leader(call->request.op) && !reply->busy;
+    if (err == DKV_UNAVAILABLE && !is_verdict && now >= call->patience_ms && router_has_second_try(call)) {
         call->strays++; /* that replica may be frozen or cut off, and the next one well */
         call->patience_ms = deadline_earlier(now + r->config.election_ms, call->deadline_ms);
     }
     bool had_all_time = once_repeats(call) && f->deadline_ms == call->deadline_ms;
     uint64_t again_ms = had_all_time ? now - call->stage_ms : 0; /* the next refusal would take as long */
-    if (reply->err == DKV_NOT_LEADER) {
+    if (err == DKV_NOT_LEADER) {
         router_take_hint(call, reply);
         router_wait(call);
-    } else if (reply->err == DKV_UNAVAILABLE && now + again_ms < call->patience_ms) {
+    } else if (err == DKV_UNAVAILABLE && now + again_ms < call->patience_ms) {
         router_wait(call);
     } else {
         router_answer_as(call, reply);
@@ -489,7 +502,7 @@ static void router_route(struct router_call *call)
  * and then does not know. */
 static uint64_t router_patience(const struct router *r, const struct request *q, uint64_t time_ms)
 {
-    uint64_t most = op_is_write(q->op) ? time_ms / PATIENCE_PART : time_ms;
+    uint64_t most = op_has_effect(q->op) ? time_ms / PATIENCE_PART : time_ms;
     return most < r->config.election_ms ? most : r->config.election_ms;
 }
 
@@ -692,7 +705,7 @@ static void guest_done(struct router_call *call, const struct reply *reply)
 {
     struct guest *g = CONTAINER(call, struct guest, call);
     struct router *r = call->router;
-    node_answer(r->config.node, call->from, g->id, reply);
+    node_answer(r->config.node, call->from, g->id, call->request.op, reply);
     uint64_t us = node_clock_us(r->config.node) - call->asked_us;
     request_log_put(&r->log, call, &(struct request_told){&call->request, reply->err, us});
     spares_give(&r->guests, g, g->size);
@@ -713,7 +726,7 @@ void router_forwarded(struct router *r, uint32_t from, uint64_t id, struct slice
     if (err != DKV_OK) {
         struct reply reply = {.err = err,
                               .detail = slice_str("a request passed on by another node made no sense")};
-        node_answer(r->config.node, from, id, &reply);
+        node_answer(r->config.node, from, id, g->call.request.op, &reply);
         spares_give(&r->guests, g, size);
         return;
     }

@@ -59,7 +59,7 @@ struct router_call {
     bool tries_leader;    /* its end tells whether its shard has one (front/outage.h) */
     bool finds;           /* it counts among the writes that answer with values (front/finds.h) */
     unsigned strays;      /* a read: other nodes asked because the replica here could not answer */
-    bool in_doubt;        /* a write with an identity: a copy of it may have been applied */
+    bool in_doubt;        /* a write with an identity, or a transfer: a copy may have had its effect */
     struct numbered own;  /* a write, if this node gave it its identity */
     bool nameless;        /* a write: it goes without one, for its shard remembers no more */
     uint64_t asked_us;    /* when it came, by node_clock_us(), */

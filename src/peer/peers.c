@@ -139,6 +139,12 @@ bool peers_send(struct peers *p, uint32_t node, const struct frame *f, bool urge
     return d != NULL && dialed_send(d, f, urgent);
 }
 
+bool peers_may_hurry(const struct peers *p, uint32_t node, const struct frame *f)
+{
+    const struct dialed *d = peers_find(p, node);
+    return d != NULL && d->queue.urgent.len + f->body.len <= QUEUE_CHUNK_BYTES;
+}
+
 size_t peers_backlog(const struct peers *p, uint32_t node)
 {
     const struct dialed *d = peers_find(p, node);

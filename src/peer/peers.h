@@ -108,6 +108,10 @@ void peers_answer(struct peers *p, struct handshake *h, dkv_err err, bool knew, 
  * other. */
 bool peers_send(struct peers *p, uint32_t node, const struct frame *f, bool urgent);
 
+/* May that frame, which a client has caused, be sent as urgent? Only while it and all that is urgent are
+ * no more than a fragment, or a flood of them would hold up the heartbeats. */
+bool peers_may_hurry(const struct peers *p, uint32_t node, const struct frame *f);
+
 /* Bytes of bulk to that node that its stream has no room for yet. */
 size_t peers_backlog(const struct peers *p, uint32_t node);
 

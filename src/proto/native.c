@@ -82,6 +82,7 @@ static const struct native_field native_params[] = {
     PARAM("rate", U64, rate, 0, UINT64_MAX, BIT(OP_READ_SNAPSHOT), false),
     PARAM("", BOOL, detour, 0, 1, NATIVE_LEADERS, false), /* between nodes alone */
     PARAM("queue", BOOL, queue, 0, 1, BIT(OP_LOCK), false),
+    PARAM("from", TEXT, from, 0, NODE_NAME_MAX, BIT(OP_TRANSFER), false),
 };
 
 static const struct native_field native_results[] = {

@@ -138,9 +138,19 @@ bool op_is_change(enum op op)
     return op_is_write(op) || op == OP_REPLACE;
 }
 
+bool op_has_effect(enum op op)
+{
+    return op_is_change(op) || op == OP_TRANSFER;
+}
+
 bool op_is_for_leader(enum op op)
 {
-    return op_is_change(op) || op == OP_READ_INDEX || op == OP_TRANSFER;
+    return op_has_effect(op) || op == OP_READ_INDEX;
+}
+
+bool op_is_urgent(enum op op)
+{
+    return op == OP_STATUS || op == OP_HEALTH || op == OP_TRANSFER;
 }
 
 bool request_is_new(const struct request *req)

@@ -103,7 +103,8 @@ struct request {
     uint32_t timeout_ms;          /* how long the answer may take; 0: the server's default */
     uint32_t shard;               /* SCAN WATCH MGET MPUT READ_INDEX SNAPSHOT TRANSFER: which; 0: all, or
                                      the meta group; DELETE_PREFIX READ_SNAPSHOT: which */
-    struct slice from;            /* SCAN: first key to return; empty: the first of the prefix */
+    struct slice from;            /* SCAN: first key to return; empty: the first of the prefix;
+                                     TRANSFER without key: no other node is to hand over; empty: any */
     uint32_t limit;               /* SCAN WATCH: keys of the page, 1 to SCAN_KEYS_MAX; 0: the maximum */
     uint32_t limit_bytes;         /* SCAN WATCH: bytes of the page, at least one key; 0: SCAN_BYTES_MAX */
     struct slice to;              /* SCAN: first key not to return; empty: to the end of the prefix;
@@ -133,7 +134,8 @@ struct reply {
                          node has written of snapshots since its start; LOCK: how many come before it */
     bool more;        /* DELETE_PREFIX: ask again; READ_SNAPSHOT: it is not written yet, ask again */
     bool repeated;    /* a write: this is the answer to its first copy */
-    bool busy;        /* the leader works, but had no room for this copy of a write in time */
+    bool busy;        /* the leader works, but had no room for this copy of a write in time, or
+                         is still handing over */
     uint64_t log_time; /* the shard's, ms: READ_INDEX; between nodes, of a write or refusal: for not_after */
     uint32_t shard;
     uint64_t index;               /* applied index the answer reflects */
@@ -194,8 +196,14 @@ bool reply_is_settled(enum op op, const struct reply *reply);
  * happened, and is not sent again. */
 bool op_is_change(enum op op);
 
+/* True for those and for a transfer, which may have happened as well, but is sent again. */
+bool op_has_effect(enum op op);
+
 /* True for what the shard's leader alone can do, or tell. */
 bool op_is_for_leader(enum op op);
+
+/* True for what finds out about an overloaded node, or relieves it: that is not to wait behind the load. */
+bool op_is_urgent(enum op op);
 
 /* True: it asks for what nodes of feature level 2 do not know. They would not refuse all of it: a field that
  * they do not know, a condition for one, they would pass over. */

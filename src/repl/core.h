@@ -139,6 +139,12 @@ dkv_err core_change(struct core *c, uint64_t now_ms, const struct members *membe
 /* Hand over; to 0: whoever is most caught up. DKV_NOT_LEADER (or already handing over), DKV_NOT_FOUND. */
 dkv_err core_transfer(struct core *c, uint64_t now_ms, uint64_t to) MUST_CHECK;
 
+/* To whom it is handing over; 0: it is not. */
+uint64_t core_heir(const struct core *c);
+
+/* It is handing over: the election timeout after which that is given up begins anew. */
+void core_prolong_transfer(struct core *c, uint64_t now_ms);
+
 /* May the state with all entries up to applied, stored or not, become a snapshot? Then its head. */
 bool core_may_snapshot(const struct core *c, uint64_t applied, struct core_snapshot *out);
 

@@ -126,3 +126,15 @@ dkv_err core_transfer(struct core *c, uint64_t now_ms, uint64_t to)
     core_clock(c, now_ms);
     return core_takes_entries(c) ? core_hand_over(c, to) : DKV_NOT_LEADER;
 }
+
+uint64_t core_heir(const struct core *c)
+{
+    return raft_transferee(&c->raft);
+}
+
+void core_prolong_transfer(struct core *c, uint64_t now_ms)
+{
+    core_clock(c, now_ms);
+    ensure(core_heir(c) != 0);
+    c->raft.leader_state.transfer_start = c->now;
+}

@@ -380,6 +380,17 @@ dkv_err group_transfer(struct group *g, uint64_t now_ms, uint64_t to)
     return core_transfer(g->core, g->now, to);
 }
 
+uint64_t group_heir(const struct group *g)
+{
+    return core_heir(g->core);
+}
+
+void group_prolong_transfer(struct group *g, uint64_t now_ms)
+{
+    group_clock(g, now_ms);
+    core_prolong_transfer(g->core, g->now);
+}
+
 dkv_err group_change(struct group *g, uint64_t now_ms, const struct members *members)
 {
     group_clock(g, now_ms);

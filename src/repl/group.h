@@ -168,8 +168,14 @@ dkv_err group_propose(struct group *g, uint64_t now_ms, const struct slice *comm
                       uint64_t *first) MUST_CHECK;
 
 /* Hand leadership to that voter, or to the most caught-up one when to is 0. DKV_NOT_LEADER; DKV_NOT_FOUND: no
- * such voter. Given up after an election timeout. */
+ * such voter. Given up after an election timeout, unless that is prolonged. */
 dkv_err group_transfer(struct group *g, uint64_t now_ms, uint64_t to) MUST_CHECK;
+
+/* To whom it is handing over; 0: it is not. */
+uint64_t group_heir(const struct group *g);
+
+/* It is handing over: that election timeout begins anew. */
+void group_prolong_transfer(struct group *g, uint64_t now_ms);
 
 /* The configuration in use: the latest in the log, committed or not; its index; is it committed? A replica
  * added later knows none at first: no members, index 0, false. */

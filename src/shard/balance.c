@@ -171,3 +171,18 @@ dkv_err node_transfer(struct node *n, uint32_t shard, uint32_t to)
     seat->claim.given_ms = err == DKV_OK ? now_ms : seat->claim.given_ms;
     return err;
 }
+
+bool node_await_transfer(struct node *n, uint32_t shard, uint32_t to)
+{
+    struct replica *r = node_replica(n, shard);
+    const struct map_replica *heir =
+        r == NULL ? NULL : map_replica(map_shard(node_map(n), shard), group_heir(replica_group(r)));
+    if (heir == NULL || (to != 0 && to != heir->node)) {
+        return false;
+    }
+    if (replica_inflight(r) > 0 && peers_backlog(n->peers, heir->node) > 0) {
+        group_prolong_transfer(replica_group(r), node_now(n));
+    }
+    node_seat(n, shard)->claim.given_ms = node_now(n);
+    return true;
+}

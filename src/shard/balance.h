@@ -8,9 +8,9 @@
  * a start, and come back after a restart, a pause or a full disk, whoever led meanwhile. A node that keeps
  * losing them asks later each time.
  *
- * What it gave away by node_transfer(), at an operator's word or because it cannot read its snapshots, the
- * node does not ask for, until it is started anew, leads that shard again for another reason, or leaders are
- * to be spread on request. */
+ * What it gave away by node_transfer() or node_await_transfer(), at an operator's word or because it cannot
+ * read its snapshots, the node does not ask for, until it is started anew, leads that shard again for another
+ * reason, or leaders are to be spread on request. */
 #ifndef DKV_SHARD_BALANCE_H
 #define DKV_SHARD_BALANCE_H
 

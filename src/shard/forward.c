@@ -48,8 +48,8 @@ static void forwards_finish(struct forwards *fs, uint32_t slot, const struct rep
 /* The answer will not come any more. */
 static void forwards_lose(struct forwards *fs, uint32_t slot, const char *why)
 {
-    bool write = op_is_change(fs->slots[slot].forward->request.op);
-    struct reply lost = {.err = write ? DKV_UNKNOWN : DKV_UNAVAILABLE, .detail = slice_str(why)};
+    bool may_happen = op_has_effect(fs->slots[slot].forward->request.op);
+    struct reply lost = {.err = may_happen ? DKV_UNKNOWN : DKV_UNAVAILABLE, .detail = slice_str(why)};
     forwards_finish(fs, slot, &lost);
 }
 
@@ -117,7 +117,8 @@ dkv_err forward_send(struct forwards *fs, struct forward *f, uint64_t now_ms)
         return DKV_NO_MEMORY;
     }
     struct frame frame = {.kind = FRAME_REQUEST, .id = slot_id(fs, slot), .body = buf_slice(&fs->body)};
-    if (!peers_send(fs->peers, f->node, &frame, false)) {
+    bool urgent = op_is_urgent(request.op) && peers_may_hurry(fs->peers, f->node, &frame);
+    if (!peers_send(fs->peers, f->node, &frame, urgent)) {
         return DKV_UNAVAILABLE;
     }
     fs->free_head = fs->slots[slot].next_free;

@@ -1,6 +1,6 @@
 /* forward.h - requests this node passes to another and whose answers it awaits.
  *
- * An answer that was on its way when the link broke is lost: a write is then DKV_UNKNOWN, a read
+ * An answer that was on its way when the link broke is lost: what has an effect is then DKV_UNKNOWN, a read
  * DKV_UNAVAILABLE. What never left is DKV_UNAVAILABLE. Bounded by NODE_PENDING_MAX. */
 #ifndef DKV_SHARD_FORWARD_H
 #define DKV_SHARD_FORWARD_H

@@ -275,13 +275,14 @@ dkv_err node_forward(struct node *n, struct forward *f)
     return err;
 }
 
-void node_answer(struct node *n, uint32_t to, uint64_t id, const struct reply *reply)
+void node_answer(struct node *n, uint32_t to, uint64_t id, enum op op, const struct reply *reply)
 {
     buf_reset(&n->body);
     native_put_answer(&n->body, reply);
     if (buf_ok(&n->body)) {
         struct frame f = {.kind = FRAME_REPLY, .id = id, .body = buf_slice(&n->body)};
-        peers_send(n->peers, to, &f, false); /* lost with the link: the asker's deadline answers */
+        bool urgent = op_is_urgent(op) && peers_may_hurry(n->peers, to, &f);
+        peers_send(n->peers, to, &f, urgent); /* lost with the link: the asker's deadline answers */
     }
 }
 

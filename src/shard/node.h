@@ -151,9 +151,15 @@ void node_balance_leaders(struct node *n);
 
 /* As leader of a shard, hand over to that node's replica; to 0: to the most caught-up one of those that are
  * up. What is taken from the node meant to lead stays away until that one starts anew. DKV_OK: it is on its
- * way, and given up after an election timeout. DKV_NOT_LEADER; DKV_NOT_FOUND: no voter on that node;
- * DKV_UNAVAILABLE: it is down, silent or far behind, or no other is up; DKV_NO_SPACE: its disk is full. */
+ * way, and given up after an election timeout (but see below). DKV_NOT_LEADER; DKV_NOT_FOUND: no voter on
+ * that node; DKV_UNAVAILABLE: it is down, silent or far behind, or no other is up; DKV_NO_SPACE: its disk is
+ * full. */
 dkv_err node_transfer(struct node *n, uint32_t shard, uint32_t to) MUST_CHECK;
+
+/* Is such a hand-over under way here? Its election timeout then begins anew, if entries are not committed
+ * and the link to the heir is full: they may need many, and new ones would only wait behind them. Not so for
+ * disks, which may hang. */
+bool node_await_transfer(struct node *n, uint32_t shard, uint32_t to);
 
 /* As leader of the meta group: propose a map in which that node begins anew. cb fires once, inside this call
  * if it is refused: DKV_OK when it is applied, DKV_NOT_LEADER, DKV_CONDITION (another change came first),
@@ -282,6 +288,6 @@ uint32_t node_count_reachable(const struct node *n);
 /* Pass a request on (see forward_send) and answer one that was passed on to us. DKV_UNAVAILABLE also while
  * this node or the other one does not vote yet. */
 dkv_err node_forward(struct node *n, struct forward *f) MUST_CHECK;
-void node_answer(struct node *n, uint32_t to, uint64_t id, const struct reply *reply);
+void node_answer(struct node *n, uint32_t to, uint64_t id, enum op op, const struct reply *reply);
 
 #endif

@@ -39,6 +39,25 @@ for _ in {1..50}; do
     sleep 0.1
 done
 
+say "one that names no node hands over once, though its answer is lost"
+if command -v strace >/dev/null; then
+    traced_transfer() { # CODE [FLAG OF STRACE...]
+        ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 expect "$1" strace -o "$DIR/reads" -e trace=recvfrom "${@:2}" \
+            "$BIN/dkvctl" -e "$(client_of n1)" leader transfer 3
+    }
+    traced_transfer 0
+    answer=$(grep -c '^recvfrom' "$DIR/reads") before=$(term_of 3)
+    traced_transfer 0 -e "inject=recvfrom:error=ECONNRESET:when=$answer"
+    ((before > 0 && $(term_of 3) == before + 1)) || fail "the term was $before, and is $(term_of 3)"
+    grep -q INJECTED "$DIR/reads" || fail "no answer was lost: $(<"$DIR/reads")"
+
+    say "if no answer gets through, it does not say that nothing happened"
+    traced_transfer 6 -e "inject=recvfrom:error=ECONNRESET:when=$answer+"
+    (($(term_of 3) == before + 2)) || fail "the term was $((before + 1)), and is $(term_of 3)"
+else
+    say "NOT SHOWN: needs strace"
+fi
+
 say "balance brings it back at once"
 expect_out $'n1\nn2\nn3' ctl leader balance
 wait_until 10 "leaders to spread" all_lead_their_share

@@ -401,6 +401,8 @@ leader_is_known() { # KEY; leaves it in leader
     [[ -n $leader && $leader != null ]]
 }
 
+term_of() { look status -o json | sed 's/{"id":/\n&/g' | grep "^{\"id\":$1,\"leader\"" | json_field term; } # SHARD
+
 replicas_of() { look ring locate "$1" -o json | sed -nE 's/.*"replicas":\[([^]]*)\].*/\1/p' | tr -d '"' | tr ',' ' '; }
 
 # One key per shard: KEY_OF[SHARD]. Where a key lives never changes in these tests.

@@ -113,6 +113,13 @@ static const struct script {
     {"what an older node would pass over is not sent to it", OP_INCR, "D0 c", DKV_UNSUPPORTED, 0},
     {"a newer one decides itself", OP_INCR, "D0 k S a", DKV_OK, 1},
     {"a change that is no write has no identity", OP_REPLACE, "D0 e S x", DKV_UNKNOWN, 1},
+
+    {"a transfer is repeated without one", OP_TRANSFER, "D0 k S x D1 k S U D2 k S a", DKV_OK, 3},
+    {"sent at the deadline it is unknown", OP_TRANSFER, "D0 e S t", DKV_UNKNOWN, 1},
+    {"as it is after a broken connection", OP_TRANSFER, "D0 e S x D1 e S u t", DKV_UNKNOWN, 2},
+    {"or a node that hung", OP_TRANSFER, "D0 e S s D1 e S u t", DKV_UNKNOWN, 2},
+    {"or one that did not know", OP_TRANSFER, "D0 e S U D1 e S u t", DKV_UNKNOWN, 2},
+    {"one that was only refused is unavailable", OP_TRANSFER, "D0 e S u D1 e S n t", DKV_UNAVAILABLE, 2},
 };
 
 static void script_answer(struct rig *r, const char *step)

@@ -208,6 +208,7 @@ START_TEST(just_before_the_deadline_all_is_sent_again_but_a_write_that_is_known_
         {OP_PUT, DKV_UNAVAILABLE, 1, DKV_UNAVAILABLE},
         {OP_PUT, DKV_UNKNOWN, 2, DKV_UNKNOWN},
         {OP_GET, DKV_UNAVAILABLE, 2, DKV_UNAVAILABLE},
+        {OP_TRANSFER, DKV_UNAVAILABLE, 1, DKV_UNAVAILABLE},
     };
     struct rig r;
     struct probe p;
@@ -219,6 +220,42 @@ START_TEST(just_before_the_deadline_all_is_sent_again_but_a_write_that_is_known_
     rig_pass(&r, BACKOFF_LAST_MS);
     ck_assert_uint_eq(r.requests, cases[_i].requests);
     ck_assert_int_eq(p.err, cases[_i].end);
+    rig_fini(&r);
+}
+END_TEST
+
+/* No shard has to remember it. */
+START_TEST(a_transfer_in_doubt_has_all_of_its_time)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, 1);
+    probe_start(&r, &p, &(struct request){.op = OP_TRANSFER, .timeout_ms = TIMEOUT_MS_MAX});
+    rig_come_up(&r);
+    ck_assert(rig_until_request(&r));
+    rig_answer(&r, &r.last, DKV_UNKNOWN);
+    rig_pass(&r, WRITE_LIFE_MS + 1);
+    ck_assert_uint_eq(p.fired, 0);
+    rig_answer(&r, &r.last, DKV_OK);
+    ck_assert(p.fired == 1 && p.err == DKV_OK);
+    rig_fini(&r);
+}
+END_TEST
+
+/* Its copies go out until the last moment, and what was said of them tells what to do about it. */
+START_TEST(a_transfer_in_doubt_ends_with_the_last_answer)
+{
+    struct rig r;
+    struct probe p;
+    once_init(&r, 1);
+    probe_start(&r, &p, &(struct request){.op = OP_TRANSFER});
+    rig_come_up(&r);
+    rig_pass(&r, RIG_TIMEOUT - BACKOFF_LAST_MS / 2);
+    rig_answer(&r, &r.last, DKV_UNKNOWN);
+    rig_pass(&r, BACKOFF_LAST_MS);
+    ck_assert_uint_eq(r.requests, 2);
+    ck_assert_int_eq(p.err, DKV_UNKNOWN);
+    ck_assert_ptr_nonnull(strstr(r.core.detail, "may yet happen; then "));
     rig_fini(&r);
 }
 END_TEST
@@ -713,12 +750,14 @@ Suite *once_suite(void)
     tcase_add_test(t, the_only_endpoint_is_dialed_again_when_its_connection_is_mute);
     tcase_add_test(t, too_late_is_repeated_when_the_time_was_over);
     tcase_add_loop_test(t, no_key_of_an_mput_in_doubt_is_said_not_to_be_applied, 0, 2);
+    tcase_add_test(t, a_transfer_in_doubt_has_all_of_its_time);
+    tcase_add_test(t, a_transfer_in_doubt_ends_with_the_last_answer);
     tcase_add_test(t, a_refusal_that_the_shard_remembers_ends_the_doubt);
     tcase_add_test(t, once_in_doubt_no_copy_is_good_for_longer_than_the_first);
     tcase_add_test(t, no_outcome_is_ever_wrong_and_few_are_unknown);
     tcase_add_test(t, a_write_with_the_callers_identity_does_not_wait_for_room_among_the_clients_own);
     tcase_add_loop_test(
-        t, just_before_the_deadline_all_is_sent_again_but_a_write_that_is_known_not_to_be_applied, 0, 3);
+        t, just_before_the_deadline_all_is_sent_again_but_a_write_that_is_known_not_to_be_applied, 0, 4);
     tcase_add_test(t, an_answer_that_comes_after_its_call_has_ended_is_that_of_no_other);
     tcase_add_test(t, answers_find_their_calls_wherever_the_stream_is_cut);
     tcase_add_loop_test(t, a_node_that_refuses_the_greeting_or_answers_something_else_is_left_at_once, 0, 2);

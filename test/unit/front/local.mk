@@ -12,6 +12,7 @@ test_front_SOURCES = \
 	test/unit/front/suites.h \
 	test/unit/front/test_apart.c \
 	test/unit/front/test_applying.c \
+	test/unit/front/test_backlog.c \
 	test/unit/front/test_backup.c \
 	test/unit/front/test_carry.c \
 	test/unit/front/test_cluster.c \

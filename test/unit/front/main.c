@@ -44,6 +44,7 @@ int main(void)
     srunner_add_suite(runner, headroom_suite());
     srunner_add_suite(runner, carry_suite());
     srunner_add_suite(runner, copies_suite());
+    srunner_add_suite(runner, backlog_suite());
     srunner_add_suite(runner, http_suite());
     srunner_add_suite(runner, http_head_suite());
     srunner_add_suite(runner, http_watch_suite());

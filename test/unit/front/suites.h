@@ -4,6 +4,7 @@
 
 #include "lib/asserts.h"
 
+Suite *backlog_suite(void);
 Suite *backup_suite(void);
 Suite *bounds_suite(void);
 Suite *carry_suite(void);

@@ -512,6 +512,11 @@ static const struct {
     {"POST /v1/leader\n" HOST "\n{\"shard\":4294967297}", "422 *"},
     {"POST /v1/leader\n" HOST "\n{\"shard\":1,\"node\":2}", "422 *"},
     {"POST /v1/leader\n" HOST "\n{\"shard\":1,\"to\":\"n2\"}", "422 *"},
+    {"POST /v1/leader\n" HOST "\n{\"shard\":1,\"from\":2}",
+     "422 {\"detail\":[{\"loc\":[\"body\",\"from\"],*"},
+    {"POST /v1/leader?timeout=11m\n" HOST "\n{\"shard\":1}", "422 *"},
+    {"POST /v1/leader\n" HOST "\n{\"shard\":1,\"from\":\"n9\"}",
+     "400 {\"detail\":\"there is no such node\"}"},
     {"POST /v1/txn\n" HOST "\n{\"then\":[{\"op\":\"delete\",\"key\":\"k\"}]", "400 *no JSON*"},
     {"POST /v1/incr/k?by=1.5\n" HOST "\n", "422 *"},
     {"GET /v1/scan?keys_only=perhaps\n" HOST "\n", "422 *"},
@@ -583,12 +588,30 @@ START_TEST(a_leader_hands_over_to_the_node_that_was_named)
 {
     char request[96];
     char answer[96];
-    uint32_t to = world_leader(w, 1) % 3 + 1;
-    snprintf(request, sizeof request, "POST /v1/leader\n" HOST "\n{\"shard\":1,\"node\":\"n%u\"}", to);
-    snprintf(answer, sizeof answer, "200 {\"status\":\"ok\",\"shard\":1,\"leader\":\"n%u\"}", to);
+    uint32_t group = (uint32_t)_i;
+    uint32_t to = world_leader(w, group) % 3 + 1;
+    snprintf(request, sizeof request, "POST /v1/leader\n" HOST "\n{\"shard\":%u,\"node\":\"n%u\"}", group,
+             to);
+    snprintf(answer, sizeof answer, "200 {\"status\":\"ok\",\"shard\":%u,\"leader\":\"n%u\"}", group, to);
     check(1, request, answer);
     pass_ms(w, 500);
-    ck_assert_uint_eq(world_leader(w, 1), to);
+    ck_assert_uint_eq(world_leader(w, group), to);
+}
+END_TEST
+
+START_TEST(a_transfer_that_names_who_is_to_go_may_be_repeated)
+{
+    char request[96];
+    uint32_t from = world_leader(w, 1);
+    const struct group_status *status = replica_status(world_replica(w, from, 1));
+    uint64_t term = status->term;
+    snprintf(request, sizeof request, "POST /v1/leader\n" HOST "\n{\"shard\":1,\"from\":\"n%u\"}", from);
+    for (uint32_t node = 1; node <= 3; node++) {
+        check(node, request, "200 *");
+        pass_ms(w, 500);
+        ck_assert_uint_ne(world_leader(w, 1), from);
+        ck_assert_uint_eq(status->term, term + 1);
+    }
 }
 END_TEST
 
@@ -699,7 +722,8 @@ Suite *http_suite(void)
     tcase_add_loop_test(t, what_makes_no_sense_is_refused_by_name, 0, sizeof queries / sizeof queries[0]);
     tcase_add_test(t, a_scan_goes_on_from_its_cursor);
     tcase_add_loop_test(t, the_cluster_tells_of_itself, 0, sizeof told / sizeof told[0]);
-    tcase_add_test(t, a_leader_hands_over_to_the_node_that_was_named);
+    tcase_add_loop_test(t, a_leader_hands_over_to_the_node_that_was_named, META_GROUP, 2);
+    tcase_add_test(t, a_transfer_that_names_who_is_to_go_may_be_repeated);
     tcase_add_test(t, a_node_that_refuses_puts_for_its_memory_says_so_and_stays_ready);
     tcase_add_test(t, without_a_majority_nothing_is_applied_and_stale_reads_go_on);
     tcase_add_test(t, writes_that_are_under_way_at_once_are_company_for_each_other);

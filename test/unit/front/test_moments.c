@@ -247,6 +247,25 @@ START_TEST(a_transfer_has_the_last_word_at_any_moment_of_a_hand_over)
 }
 END_TEST
 
+START_TEST(a_transfer_whose_time_ends_at_any_moment_is_not_called_undone)
+{
+    struct world *w = running_slowly();
+    unsigned unknown = 0;
+    for (uint32_t timeout_ms = 1; timeout_ms < HAND_OVER_MS; timeout_ms++) {
+        struct asked a;
+        uint32_t from = settled_leader(w);
+        struct request q = handover(SHARD, map_node(w->map, node_as(HEIR, from))->name);
+        q.timeout_ms = timeout_ms;
+        ask(w, node_as((enum part)_i, from), &q, &a);
+        bool is_undone = a.reply.err != DKV_OK && a.reply.err != DKV_UNKNOWN;
+        ck_assert_msg(!is_undone || settled_leader(w) == from, "in %u ms: %s", timeout_ms, a.detail);
+        unknown += a.reply.err == DKV_UNKNOWN;
+    }
+    ck_assert_uint_gt(unknown, 0);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_new_leader_says_in_time_that_a_node_is_silent)
 {
     struct world *w = running_slowly();
@@ -324,6 +343,20 @@ START_TEST(a_replacement_that_went_to_a_frozen_leader_ends_with_the_election)
     ask(w, node_as(HEIR, frozen), &replace, &a);
     ck_assert_int_eq(a.reply.err, DKV_UNKNOWN);
     ck_assert_uint_le(w->now_ms - begin_ms, UINT64_C(3) * WORLD_ELECTION_MS);
+    world_free(w);
+}
+END_TEST
+
+/* The next leader refuses it, for the heir is the frozen one; which has yet to read the first copy. */
+START_TEST(a_transfer_that_went_to_a_frozen_leader_stays_in_doubt)
+{
+    struct world *w = running_slowly();
+    struct said s = {0};
+    uint32_t frozen = settled_leader(w);
+    world_sleep(w, frozen, FREEZE_MS);
+    ck_assert_str_eq(transfer(w, node_as(HEIR, frozen), frozen, &s),
+                     "!31 that node is down or silent, or its replica far behind");
+    said_fini(&s);
     world_free(w);
 }
 END_TEST
@@ -567,9 +600,11 @@ Suite *moments_suite(void)
     tcase_add_loop_test(t, status_tells_who_votes_when_the_leader_is_late, 0, OLD_LEADER);
     tcase_add_test(t, only_so_many_surveys_wait_for_a_frozen_node_and_the_others_follow);
     tcase_add_loop_test(t, a_transfer_has_the_last_word_at_any_moment_of_a_hand_over, 0, PARTS);
+    tcase_add_loop_test(t, a_transfer_whose_time_ends_at_any_moment_is_not_called_undone, 0, PARTS);
     tcase_add_loop_test(t, a_new_leader_says_in_time_that_a_node_is_silent, 0, 2);
     tcase_add_test(t, a_new_leader_of_the_map_cuts_no_request_short);
     tcase_add_test(t, a_replacement_that_went_to_a_frozen_leader_ends_with_the_election);
+    tcase_add_test(t, a_transfer_that_went_to_a_frozen_leader_stays_in_doubt);
     tcase_add_loop_test(t, what_a_frozen_leader_was_asked_is_asked_of_the_next, 0, OLD_LEADER);
     tcase_add_test(t, a_leader_that_is_back_answers_new_writes_below_those_of_its_former_term);
     tcase_add_test(t, a_write_whose_index_comes_in_a_snapshot_has_an_unknown_outcome);

@@ -135,7 +135,7 @@ START_TEST(without_a_majority_stale_reads_go_on_and_all_else_is_unavailable)
 }
 END_TEST
 
-START_TEST(who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask_elsewhere)
+START_TEST(who_asks_for_a_change_hears_of_a_missing_leader_in_time_to_ask_elsewhere)
 {
     static const uint32_t timeouts_ms[] = {600, 800, 3000};
     struct world *w = running(5, 1); /* on n1, n2 and n3 */
@@ -146,7 +146,7 @@ START_TEST(who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask
     pass_ms(w, 2000);
     for (uint32_t node = 1; node <= 5; node += node == 1 ? 3 : 1) {
         for (size_t i = 0; i < sizeof timeouts_ms / sizeof timeouts_ms[0]; i++) {
-            struct request p = put("k", "v");
+            struct request p = _i == 0 ? put("k", "v") : handover(1, "n1");
             p.timeout_ms = timeouts_ms[i];
             uint64_t before = w->now_ms;
             ask(w, node, &p, &a);
@@ -598,7 +598,7 @@ Suite *router_suite(void)
     tcase_add_loop_test(t, a_node_without_a_replica_reads_past_one_that_is_frozen_or_cut_off, 0, 3);
     tcase_add_test(t, that_a_node_is_frozen_is_learned_once_for_all_shards);
     tcase_add_test(t, without_a_majority_stale_reads_go_on_and_all_else_is_unavailable);
-    tcase_add_test(t, who_asks_for_a_write_hears_of_a_missing_leader_while_it_can_still_ask_elsewhere);
+    tcase_add_loop_test(t, who_asks_for_a_change_hears_of_a_missing_leader_in_time_to_ask_elsewhere, 0, 2);
     tcase_add_test(t, a_refusal_of_group_0_names_only_nodes_that_have_it);
     tcase_add_test(t, what_all_nodes_are_asked_is_answered_without_a_silent_one_while_its_client_still_waits);
     tcase_add_test(t, a_leader_that_was_cut_off_never_answers_with_an_old_value);

@@ -128,6 +128,9 @@ static void random_subject(struct rng *rng, struct request *req)
     if ((has & HAS_NODE) != 0) {
         req->key = random_slice(rng, req->op == OP_TRANSFER ? 0 : 1, NODE_NAME_MAX);
     }
+    if (req->op == OP_TRANSFER) {
+        req->from = random_slice(rng, 0, NODE_NAME_MAX);
+    }
     if (req->op == OP_PUT || (has & HAS_BODY) != 0) {
         req->value = random_slice(rng, req->op == OP_PUT ? 0 : 1, NOISE_BYTES);
     }

@@ -38,6 +38,7 @@ START_TEST(writes_are_told_from_reads_and_a_replacement_happens_once_too)
         bool is_write = (wanted & BIT(i)) != 0;
         ck_assert(op_is_write((enum op)i) == is_write);
         ck_assert(op_is_change((enum op)i) == (is_write || i == OP_REPLACE));
+        ck_assert(op_has_effect((enum op)i) == (is_write || i == OP_REPLACE || i == OP_TRANSFER));
     }
 }
 END_TEST
