@@ -464,6 +464,13 @@ static void client_note_no_clock(struct client_core *core, uint64_t had_ms, uint
     }
 }
 
+/* Whether a node's last answer tells more than the silence about the last copy. It does if none is out; and
+ * of a transfer, whose copies go out until the last moment. */
+static bool client_answer_tells_more(const struct client_core *core, const struct client_call *call)
+{
+    return core->last_is_answer && (!call->flying || call->request.op == OP_TRANSFER);
+}
+
 static void client_expire(struct client_core *core, struct client_call *call, uint64_t now_ms)
 {
     uint64_t had_ms = call->deadline_ms - call->begun_ms; /* the call is its caller's again before the end */
@@ -476,7 +483,7 @@ static void client_expire(struct client_core *core, struct client_call *call, ui
     if (!call->sent || !op_has_effect(call->request.op)) {
         client_fail(core, call, DKV_UNAVAILABLE,
                     core->last[0] != '\0' ? core->last : "no endpoint answered in time");
-    } else if (core->last_is_answer && !(call->flying && op_is_change(call->request.op))) {
+    } else if (client_answer_tells_more(core, call)) {
         char text[2 * CLIENT_WHY_BYTES];
         snprintf(text, sizeof text, "an earlier copy may have happened or may yet happen; then %s",
                  core->last);
