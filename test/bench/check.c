@@ -11,9 +11,9 @@
 #include "base/rng.h"
 #include "check/check.h"
 #include "check/record.h"
+#include "lib/allocated.h"
 
 #include <inttypes.h>
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -204,7 +204,7 @@ int main(int argc, char **argv)
     double from = bench_now_s();
     bench_make(b, (uint32_t)operations, (uint32_t)keys);
     printf("op=record operations=%" PRIu64 " keys=%" PRIu64 " clients=%" PRIu64 " seconds=%.3f bytes=%zu\n",
-           operations, keys, clients, bench_now_s() - from, mallinfo2().uordblks + mallinfo2().hblkhd);
+           operations, keys, clients, bench_now_s() - from, allocated());
     int code = history_ok(b->history) ? bench_check(b->history) : 1;
     if (argc > 4 && !bench_write(b->history, argv[4])) {
         perror(argv[4]);

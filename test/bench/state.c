@@ -9,13 +9,13 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/allocated.h"
 #include "lib/ring_of.h"
 #include "proto/txn.h"
 #include "store/state.h"
 #include "topo/ring.h"
 
 #include <inttypes.h>
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -220,16 +220,10 @@ static void bench_txn(struct bench *b, uint32_t n, enum txn_op_kind kind, enum t
 
 /* ---- memory ------------------------------------------------------------------------------------------- */
 
-static size_t bench_allocated(void)
-{
-    struct mallinfo2 info = mallinfo2();
-    return info.uordblks + info.hblkhd;
-}
-
 /* Keys in ascending order when step is 1. */
 static void bench_load(struct bench *b, const char *name, uint64_t ttl_ms, uint64_t step)
 {
-    size_t before = bench_allocated();
+    size_t before = allocated();
     b->state = state_new(BENCH_SHARD, b->ring);
     ensure(b->state != NULL);
     for (uint64_t i = 0; i < b->keys; i++) {
@@ -242,7 +236,7 @@ static void bench_load(struct bench *b, const char *name, uint64_t ttl_ms, uint6
         c.ttl_ms = ttl_ms == TTL_NONE ? TTL_NONE : ttl_ms + rng_below(&b->rng, ttl_ms);
         bench_apply(b, &c);
     }
-    double bytes = (double)(bench_allocated() - before) / (double)b->keys;
+    double bytes = (double)(allocated() - before) / (double)b->keys;
     double data = (double)state_bytes(b->state) / (double)b->keys;
     printf("load=%s n=%" PRIu64 " bytes_per_key=%.1f data=%.0f overhead=%.1f said=%.1f\n", name, b->keys,
            bytes, data, bytes - data, (double)state_memory(b->state) / (double)b->keys);

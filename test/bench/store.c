@@ -8,10 +8,10 @@
  * out. */
 #include "base/mem.h"
 #include "base/rng.h"
+#include "lib/allocated.h"
 #include "store/tree.h"
 
 #include <inttypes.h>
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -115,13 +115,13 @@ static void bench_time(struct bench *b, const char *name, void (*op)(struct benc
 
 static void bench_load(struct bench *b)
 {
-    size_t before = mallinfo2().uordblks + mallinfo2().hblkhd;
+    size_t before = allocated();
     uint64_t from = bench_now_ns();
     for (uint64_t i = 0; i < b->keys; i++) {
         bench_put(b, i);
     }
     double ns = (double)(bench_now_ns() - from) / (double)b->keys;
-    double bytes = (double)(mallinfo2().uordblks + mallinfo2().hblkhd - before) / (double)b->keys;
+    double bytes = (double)(allocated() - before) / (double)b->keys;
     double data = (double)tree_bytes(b->tree) / (double)b->keys;
     printf("op=load n=%" PRIu64 " mean_ns=%.0f bytes_per_key=%.1f data=%.0f overhead=%.1f\n", b->keys, ns,
            bytes, data, bytes - data);

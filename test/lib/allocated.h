@@ -1,4 +1,4 @@
-/* allocated.h - how much memory the process has of its allocator, for tests of when something is freed. */
+/* allocated.h - how much memory the process has of its allocator, for tests and benchmarks. */
 #ifndef DKV_TEST_LIB_ALLOCATED_H
 #define DKV_TEST_LIB_ALLOCATED_H
 
