@@ -278,10 +278,9 @@ int main(int argc, char **argv)
     bench_expire(&b);
     bench_txn(&b, TXN_OPS_MAX, TXN_PUT, TXN_PUT);
     bench_txn(&b, TXN_OPS_MAX, TXN_GET, TXN_GET);
-    bench_txn(&b, TXN_OPS_MAX, TXN_PUT, TXN_INCR);
     bench_txn(&b, TXN_OPS_MAX, TXN_INCR, TXN_INCR);
-    bench_txn(&b, TXN_OPS_MAX / 2, TXN_PUT, TXN_INCR);
-    bench_txn(&b, TXN_OPS_MAX / 2, TXN_INCR, TXN_INCR);
+    bench_txn(&b, TXN_MIXED_MAX, TXN_PUT, TXN_INCR);
+    bench_txn(&b, TXN_MIXED_MAX, TXN_INCR, TXN_INCR);
     state_free(b.state);
     ring_free(b.ring);
     buf_fini(&b.body);
