@@ -54,6 +54,7 @@ integration_tests = \
 	test/integration/many-partial.sh \
 	test/integration/member-replace.sh \
 	test/integration/metrics.sh \
+	test/integration/microbenchmarks.sh \
 	test/integration/narrow-client.sh \
 	test/integration/narrow-nodes.sh \
 	test/integration/no-memory.sh \
