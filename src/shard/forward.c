@@ -99,6 +99,11 @@ static uint32_t forward_timeout(uint64_t left_ms)
     return left_ms - margin < 1 ? 1 : (uint32_t)(left_ms - margin);
 }
 
+bool forward_put(struct peers *peers, uint32_t node, enum op op, const struct frame *f)
+{
+    return peers_send(peers, node, f, op_is_urgent(op) && peers_may_hurry(peers, node, f));
+}
+
 dkv_err forward_send(struct forwards *fs, struct forward *f, uint64_t now_ms)
 {
     if (fs->free_head == fs->slot_count) {
@@ -117,8 +122,7 @@ dkv_err forward_send(struct forwards *fs, struct forward *f, uint64_t now_ms)
         return DKV_NO_MEMORY;
     }
     struct frame frame = {.kind = FRAME_REQUEST, .id = slot_id(fs, slot), .body = buf_slice(&fs->body)};
-    bool urgent = op_is_urgent(request.op) && peers_may_hurry(fs->peers, f->node, &frame);
-    if (!peers_send(fs->peers, f->node, &frame, urgent)) {
+    if (!forward_put(fs->peers, f->node, request.op, &frame)) {
         return DKV_UNAVAILABLE;
     }
     fs->free_head = fs->slots[slot].next_free;

@@ -12,6 +12,7 @@
 
 struct forward;
 struct forwards; /* opaque: all that are on their way */
+struct frame;
 struct peers;
 
 /* reply is valid during the call. */
@@ -32,6 +33,9 @@ struct forward {
  * this one. NULL: no memory. */
 struct forwards *forwards_new(struct peers *peers, uint64_t boot);
 void forwards_free(struct forwards *fs); /* answers all first; NULL is fine */
+
+/* As peers_send(), of a request for op or of its answer: urgent if op is, and the link has room for that. */
+bool forward_put(struct peers *peers, uint32_t node, enum op op, const struct frame *f);
 
 /* Send it. DKV_OK: the callback fires once, later. DKV_UNAVAILABLE: the link is down or its queue full;
  * DKV_LIMIT: too many on their way. Then nothing was sent and the callback never fires. */

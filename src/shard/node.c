@@ -281,8 +281,7 @@ void node_answer(struct node *n, uint32_t to, uint64_t id, enum op op, const str
     native_put_answer(&n->body, reply);
     if (buf_ok(&n->body)) {
         struct frame f = {.kind = FRAME_REPLY, .id = id, .body = buf_slice(&n->body)};
-        bool urgent = op_is_urgent(op) && peers_may_hurry(n->peers, to, &f);
-        peers_send(n->peers, to, &f, urgent); /* lost with the link: the asker's deadline answers */
+        forward_put(n->peers, to, op, &f); /* lost with the link: the asker's deadline answers */
     }
 }
 
