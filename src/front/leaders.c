@@ -124,6 +124,22 @@ void leaders_transfer(struct router_call *call)
     }
 }
 
+dkv_err leaders_hear(struct router_call *call, dkv_err err)
+{
+    if (call->request.op != OP_TRANSFER || err != DKV_UNKNOWN) {
+        return err;
+    }
+    call->in_doubt = true;
+    return DKV_UNAVAILABLE;
+}
+
+void leaders_end(const struct router_call *call, struct reply *reply)
+{
+    if (call->request.op == OP_TRANSFER && call->in_doubt && reply->err != DKV_OK) {
+        reply->err = DKV_UNKNOWN;
+    }
+}
+
 /* The map is decided: answer when this node acts upon it, and so has told the others. */
 static void leaders_follow_replace(struct router_call *call)
 {

@@ -9,4 +9,12 @@
 void leaders_transfer(struct router_call *call);
 void leaders_replace(struct router_call *call);
 
+/* A call that was passed on has got err; returns what to take that for. A transfer that may have begun stays
+ * in doubt, and is tried again like one that has not. */
+dkv_err leaders_hear(struct router_call *call, dkv_err err);
+
+/* Before a call is answered. A transfer in doubt is not called failed, whatever stopped its last attempt: a
+ * hand-over that has begun goes on. */
+void leaders_end(const struct router_call *call, struct reply *reply);
+
 #endif

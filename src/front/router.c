@@ -139,9 +139,7 @@ void router_answer(struct router_call *call, struct reply *reply)
     }
     outage_note(call, reply);
     finds_end(call, reply);
-    if (call->in_doubt && call->request.op == OP_TRANSFER && reply->err != DKV_OK) {
-        reply->err = DKV_UNKNOWN; /* whatever stopped the last attempt: a hand-over that has begun goes on */
-    }
+    leaders_end(call, reply);
     if (!call->request.forwarded && call->request.op != OP_READ_INDEX) {
         reply->log_time = 0; /* no business of clients */
     }
@@ -297,16 +295,6 @@ static void router_note_silence(struct router *r, uint32_t node, uint64_t now)
     }
 }
 
-/* A transfer that may have begun stays in doubt, and is tried again like one that has not. */
-static dkv_err router_note_doubt(struct router_call *call, dkv_err err)
-{
-    if (err != DKV_UNKNOWN || call->request.op != OP_TRANSFER) {
-        return err;
-    }
-    call->in_doubt = true;
-    return DKV_UNAVAILABLE;
-}
-
 static void router_on_forwarded(struct forward *f, const struct reply *reply)
 {
     struct router_call *call = CONTAINER(f, struct router_call, forward);
@@ -315,7 +303,7 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
     if (call->request.detour) {
         detour_heard(call, reply);
     }
-    dkv_err err = router_note_doubt(call, reply->err);
+    dkv_err err = leaders_hear(call, reply->err);
     bool failed = reply->node.len == 0 || err == DKV_UNAVAILABLE || err == DKV_NOT_LEADER;
     bool counts = failed && !detour_is_probe(call);
     if (counts && !reply->busy) {
