@@ -334,7 +334,7 @@ static bool chaos_look_at_logs(const struct chaos *c, uint64_t commits[SHARDS_MA
     snprintf(why, CHAOS_WHY_MAX, "there is no status");
     for (uint32_t i = 0; told && i <= s.count; i++) {
         struct shard_view v = {0};
-        bool found = i == 0 ? status_view_find(&s, 0, &v) : status_view_at(&s, i - 1, &v);
+        bool found = i == 0 ? status_view_find(&s, META_GROUP, &v) : status_view_at(&s, i - 1, &v);
         good = good && found && chaos_look_at_log(&v, commits[i], why) && commits[i] > 0;
         commits[i] = v.commit > commits[i] ? v.commit : commits[i];
     }

@@ -147,7 +147,7 @@ static void health_check_shards(struct health *h, const struct status_view *s)
 {
     struct shard_view v;
     uint32_t ill = 0;
-    if (status_view_find(s, 0, &v)) { /* without its majority no node can be replaced */
+    if (status_view_find(s, META_GROUP, &v)) { /* without its majority no node can be replaced */
         (void)health_is_ill(h, &v, true);
     }
     for (uint32_t i = 0; i < s->count; i++) {

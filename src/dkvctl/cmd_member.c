@@ -92,7 +92,7 @@ static bool comeback_look(struct ctl *ctl, struct status_view *s, struct comebac
     if (session_status(ctl, s, &rep) != DKV_OK || s->epoch < c->epoch) {
         return false;
     }
-    bool all = status_view_find(s, 0, &v);
+    bool all = status_view_find(s, META_GROUP, &v);
     if (all) {
         comeback_add(c, &v);
     }

@@ -133,7 +133,7 @@ uint64_t status_view_keys(const struct status_view *s)
 
 bool status_view_find(const struct status_view *s, uint64_t shard, struct shard_view *out)
 {
-    if (shard == 0) {
+    if (shard == META_GROUP) {
         return shard_view_read(s->meta, out);
     }
     for (uint32_t i = 0; i < s->count; i++) {

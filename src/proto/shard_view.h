@@ -83,7 +83,7 @@ bool status_view_has_node(const struct status_view *s, struct slice name);
 /* The keys of all its shards, as far as they are known. */
 uint64_t status_view_keys(const struct status_view *s);
 
-/* Shard 0 is the meta group. False: the answer does not have that one. */
+/* shard may be META_GROUP. False: the answer does not have that one. */
 bool status_view_find(const struct status_view *s, uint64_t shard, struct shard_view *out);
 void status_view_fini(struct status_view *s);
 
