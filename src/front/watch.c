@@ -10,7 +10,8 @@
  * asked for, or no log has that place: DKV_COMPACTED, with a cursor behind it; (3) a replica goes or a node
  * cannot be reached: that shard is tried again, here or elsewhere, every now and then, while the others go
  * on; at the end of the time a watch that heard nothing of a shard, or only from a replica that is left
- * behind, is DKV_UNAVAILABLE; (1, 3) there is no room for one more question to another node: DKV_LIMIT. */
+ * behind, or could not confirm a place, is DKV_UNAVAILABLE; (1, 3) there is no room for one more question
+ * to another node: DKV_LIMIT. */
 #include "front/watch.h"
 
 #include "base/deadline.h"
@@ -20,8 +21,9 @@
 #include "front/watch_internal.h"
 #include "proto/watched.h"
 
-#define ANSWER_MS    200u /* before the deadline, at most: so that the answer arrives in time */
-#define QUOTA_EVENTS 16u  /* of a shard, at least, in one answer */
+#define ANSWER_MS     200u /* before the deadline, at most: so that the answer arrives in time */
+#define BRIEF_LOOK_MS 5u   /* between looks at polls whose time would be over before the usual one */
+#define QUOTA_EVENTS  16u  /* of a shard, at least, in one answer */
 
 #define TOO_MANY "too many watches wait at this node: ask another one"
 
@@ -30,8 +32,9 @@
 
 void watches_init(struct watches *ws)
 {
-    *ws = (struct watches){.credit = TURN_CREDIT, .look_ms = UINT64_MAX};
+    *ws = (struct watches){.credit = TURN_CREDIT, .look_ms = UINT64_MAX, .brief_ms = UINT64_MAX};
     list_init(&ws->waiting);
+    list_init(&ws->brief);
     list_init(&ws->in_line);
     for (size_t i = 0; i < WATCH_BUCKETS; i++) {
         list_init(&ws->parked[i]);
@@ -41,6 +44,7 @@ void watches_init(struct watches *ws)
 void watches_fini(struct watches *ws)
 {
     ensure(list_empty(&ws->waiting));
+    ensure(list_empty(&ws->brief));
     ensure(ws->parts == 0);
     ensure(ws->asks == 0);
 }
@@ -92,11 +96,12 @@ static uint32_t watch_way_round(const struct watch_part *part)
 }
 
 /* The replica here had nothing to tell. Of one that is left behind that says nothing: another may know
- * more. If one was asked, it counts what became of that. */
+ * more. If one was asked, it counts what became of that. Silence at a place that was not confirmed in time
+ * says nothing either: it may be in no log. */
 static void watch_note_silence(struct watch_part *part)
 {
     if (!watch_is_behind(part)) {
-        part->err = DKV_OK;
+        part->err = part->state == PART_CHECKING ? DKV_UNAVAILABLE : DKV_OK;
     } else if (part->behind && !part->asked) {
         part->err = DKV_UNAVAILABLE;
     }
@@ -358,11 +363,12 @@ static void watch_on_checked(struct replica_read *read, dkv_err err)
     }
     struct watch *w = part->watch;
     struct replica *replica = watch_replica(part);
-    part->state = PART_IDLE;
     if (err != DKV_OK || replica == NULL) {
         watch_note_silence(part);
-        return; /* the next look tries again */
+        part->state = PART_IDLE; /* the next look tries again */
+        return;
     }
+    part->state = PART_IDLE;
     if (watch_is_beyond(part, replica)) {
         watch_begin_anew(w);
     } else {
@@ -593,24 +599,20 @@ static void watch_look(struct watch *w)
 }
 
 /* Now and then: its time may be over; else shards that failed are tried again. */
-static void watches_sweep(struct router *r)
+static void watches_sweep(struct router *r, struct link *list)
 {
-    struct watches *ws = &r->watches;
     struct link all;
     struct link *item;
-    list_detach(&ws->waiting, &all);
+    list_detach(list, &all);
     while ((item = list_pop(&all)) != NULL) {
         struct watch *w = CONTAINER(item, struct watch, link);
-        list_push(&ws->waiting, item);
+        list_push(list, item);
         if (r->stopped || w->call->abandoned || router_now(r) >= w->answer_ms) {
             watch_settle(w, true);
         } else if (list_empty(&w->line)) {
             watch_look(w);
         }
     }
-    watch_ask_sweep(r, r->stopped);
-    bool none = list_empty(&ws->waiting) && ws->asks == 0;
-    ws->look_ms = none ? UINT64_MAX : router_now(r) + WATCH_LOOK_MS;
 }
 
 void watches_turn(struct router *r)
@@ -620,14 +622,21 @@ void watches_turn(struct router *r)
     while (ws->credit > 0 && !list_empty(&ws->in_line)) {
         watch_look(CONTAINER(list_pop(&ws->in_line), struct watch, line));
     }
+    if (r->stopped || router_now(r) >= ws->brief_ms) {
+        watches_sweep(r, &ws->brief);
+        ws->brief_ms = list_empty(&ws->brief) ? UINT64_MAX : router_now(r) + BRIEF_LOOK_MS;
+    }
     if (r->stopped || router_now(r) >= ws->look_ms) {
-        watches_sweep(r);
+        watches_sweep(r, &ws->waiting);
+        watch_ask_sweep(r, r->stopped);
+        bool none = list_empty(&ws->waiting) && list_empty(&ws->brief) && ws->asks == 0;
+        ws->look_ms = none ? UINT64_MAX : router_now(r) + WATCH_LOOK_MS;
     }
 }
 
 uint64_t watches_deadline(const struct watches *ws)
 {
-    return list_empty(&ws->in_line) ? ws->look_ms : 0;
+    return list_empty(&ws->in_line) ? deadline_earlier(ws->look_ms, ws->brief_ms) : 0;
 }
 
 /* ---- beginning ---------------------------------------------------------------------------------------- */
@@ -689,6 +698,16 @@ static bool watch_shard(struct router_call *call, uint32_t *shard)
     return true;
 }
 
+static void watch_enlist(struct watch *w)
+{
+    struct watches *ws = &w->call->router->watches;
+    uint64_t now = router_now(w->call->router);
+    bool is_brief = w->answer_ms + WATCH_LOOK_MS > w->call->deadline_ms;
+    list_push(is_brief ? &ws->brief : &ws->waiting, &w->link);
+    ws->look_ms = deadline_earlier(ws->look_ms, now + WATCH_LOOK_MS);
+    ws->brief_ms = is_brief ? deadline_earlier(ws->brief_ms, now + BRIEF_LOOK_MS) : ws->brief_ms;
+}
+
 /* A cursor of another cluster is none here, nor is one of other keys for the shards that it lacks: what came
  * since is as good as gone. */
 static void watch_begin(struct router_call *call, uint32_t shard, struct token *cursor)
@@ -713,11 +732,10 @@ static void watch_begin(struct router_call *call, uint32_t shard, struct token *
         watch_place_part(w, i, shard != 0 ? shard : i + 1);
     }
     w->compacted = foreign || (w->starts && w->cursor.n > 0);
-    list_push(&ws->waiting, &w->link);
-    uint64_t look_ms = router_now(call->router) + WATCH_LOOK_MS;
-    ws->look_ms = deadline_earlier(ws->look_ms, look_ms);
+    watch_enlist(w);
     watch_go(w);
-    watch_settle(w, call->request.forwarded && w->answer_ms < look_ms); /* then it would be too late */
+    bool is_cut_short = call->request.forwarded && w->answer_ms < router_now(call->router) + WATCH_LOOK_MS;
+    watch_settle(w, is_cut_short); /* the way back takes time, too */
 }
 
 void watch_route(struct router_call *call)

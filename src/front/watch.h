@@ -39,13 +39,15 @@ struct router_call;
 /* All watches of a router. */
 struct watches {
     struct link waiting; /* for an event */
-    struct link in_line; /* of those, who waits for credit */
+    struct link brief;   /* the same, of so short a time that they are looked at more often than the many */
+    struct link in_line; /* of both, who waits for credit */
     size_t credit;       /* of this turn, in bytes read or what takes as long */
     uint64_t parked_bytes;
-    uint64_t parts;   /* shards waited for, over all watches */
-    uint64_t asks;    /* questions to other nodes, for a watch or parked */
-    uint64_t look_ms; /* when to look for deadlines and lost replicas; UINT64_MAX: nothing waits */
-    uint32_t turn;    /* which shard comes first in the next answer, so that each does in its turn */
+    uint64_t parts;    /* shards waited for, over all watches */
+    uint64_t asks;     /* questions to other nodes, for a watch or parked */
+    uint64_t look_ms;  /* when to look for deadlines and lost replicas; UINT64_MAX: nothing waits */
+    uint64_t brief_ms; /* the same for the brief ones */
+    uint32_t turn;     /* which shard comes first in the next answer, so that each does in its turn */
     /* Asked of other nodes, for nobody; by a hash of key and place. */
     struct link parked[WATCH_BUCKETS];
 };

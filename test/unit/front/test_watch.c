@@ -205,12 +205,16 @@ START_TEST(a_cursor_beyond_the_log_begins_anew_and_says_so)
     struct token beyond = {.cluster = TOKEN_CLUSTER(w->map->cluster)};
     token_add(&beyond, (struct token_place){.shard = 1, .index = 1000});
     token_add(&beyond, (struct token_place){.shard = 2, .index = 1000});
-    for (uint32_t i = 0, anew = 0; i < 100; i++) { /* at first some have too little time */
+    for (uint32_t i = 0, anew = 0; i < 500; i++) { /* at first some have too little time */
         struct watcher one;
         watcher_init(&one, w, "k", true);
         token_encode(&beyond, &one.cursor);
         one.q.timeout_ms = 1 + i / 5;
-        if (watcher_poll(&one, 1 + i % 5) == DKV_COMPACTED) {
+        dkv_err err = watcher_poll(&one, 1 + i % 5);
+        bool sees_it =
+            map_replica_on(map_shard(w->map, 1), 1 + i % 5) != NULL; /* else it may not have heard */
+        ck_assert(err == DKV_COMPACTED || err == DKV_UNAVAILABLE || (err == DKV_OK && !sees_it));
+        if (err == DKV_COMPACTED) {
             do_put(w, 1, i % 2 == 0 ? "k1" : "k2", "new");
             one.q.timeout_ms = 1000;
             ck_assert_int_eq(watcher_poll(&one, 1 + i % 5), DKV_OK);
@@ -218,7 +222,7 @@ START_TEST(a_cursor_beyond_the_log_begins_anew_and_says_so)
             anew++;
         }
         watcher_fini(&one);
-        ck_assert(i < 99 || anew > 50);
+        ck_assert(i < 499 || anew > 250);
     }
     struct watcher one;
     watcher_init(&one, w, "k", true);
@@ -388,10 +392,11 @@ START_TEST(a_poll_without_events_is_answered_within_its_time)
     struct watcher one;
     watcher_init(&one, w, "k", false);
     ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
-    for (one.q.timeout_ms = 100; one.q.timeout_ms < 500; one.q.timeout_ms += 7) {
+    for (one.q.timeout_ms = 13; one.q.timeout_ms < 500; one.q.timeout_ms += 7) { /* our clients ask no less */
         uint64_t from = w->now_ms;
         ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
         ck_assert_uint_le(one.answered_ms - from, one.q.timeout_ms);
+        ck_assert_uint_ge(one.answered_ms - from, one.q.timeout_ms / 2);
         pass_ms(w, one.q.timeout_ms % 50);
     }
     watcher_fini(&one);
