@@ -211,9 +211,8 @@ START_TEST(a_cursor_beyond_the_log_begins_anew_and_says_so)
         token_encode(&beyond, &one.cursor);
         one.q.timeout_ms = 1 + i / 5;
         dkv_err err = watcher_poll(&one, 1 + i % 5);
-        bool sees_it =
-            map_replica_on(map_shard(w->map, 1), 1 + i % 5) != NULL; /* else it may not have heard */
-        ck_assert(err == DKV_COMPACTED || err == DKV_UNAVAILABLE || (err == DKV_OK && !sees_it));
+        bool has_replica = map_replica_on(map_shard(w->map, 1), 1 + i % 5) != NULL;
+        ck_assert(err == DKV_COMPACTED || err == DKV_UNAVAILABLE || (err == DKV_OK && !has_replica));
         if (err == DKV_COMPACTED) {
             do_put(w, 1, i % 2 == 0 ? "k1" : "k2", "new");
             one.q.timeout_ms = 1000;
