@@ -1,10 +1,11 @@
 /* watch.c - see watch.h.
  *
  * Happy path: (1) shards without a place start: the replica here confirms an index, or another node says
- * where it stands; a watch that had to start any is answered then, with no events. (2) What another node
- * answered already and what the replicas here have is collected, and answered if there is any. (3) Else the
- * replicas here and questions to other nodes wait; the first that has something makes the answer. A replica
- * here that is left behind is passed over, as soon as a way round it is known.
+ * where it stands; a watch that had to start any is answered then, with no events. (2) It gathers what other
+ * nodes have of shards of which nothing is parked. That and what the replicas here have is collected, and
+ * answered if there is any. (3) Else the replicas here and questions to other nodes wait; the first that
+ * has something makes the answer. A replica here that is left behind is passed over, as soon as a way round
+ * it is known.
  *
  * What can go wrong: (1) nobody confirms in time: DKV_UNAVAILABLE; (2, 3) the ring lost some of what was
  * asked for, or no log has that place: DKV_COMPACTED, with a cursor behind it; (3) a replica goes or a node
@@ -140,7 +141,7 @@ static void watch_let_go(struct watch *w)
 
 /* No log goes as far as the cursor says of one shard. Then what it says of the others is of logs that are no
  * more, too, even where the new ones have got there: every shard starts now. */
-static void watch_begin_anew(struct watch *w)
+void watch_begin_anew(struct watch *w)
 {
     const struct token empty = {.cluster = w->cursor.cluster, .epoch = w->cursor.epoch};
     token_fini(&w->cursor);
@@ -218,7 +219,7 @@ static void watch_answer(struct watch *w)
         watched_put_body(&body, &w->items, w->n);
         reply.err = buf_ok(&body) && buf_ok(&cursor) ? DKV_OK : DKV_NO_MEMORY;
     }
-    if (reply.err == DKV_OK || (reply.err == DKV_COMPACTED && buf_ok(&cursor))) {
+    if (watch_has_cursor(&reply) && buf_ok(&cursor)) {
         reply.value = buf_slice(&body);
         reply.token = buf_slice(&cursor);
     }
@@ -339,7 +340,8 @@ static void watch_wait_here(struct watch_part *part, struct replica *replica)
 static bool watch_is_over(struct watch *w)
 {
     bool reads_on = w->call->router->watches.in_line.next == &w->line && watch_has_room(w);
-    bool over = w->starts ? w->starting == 0 : watch_has_answer(w) && !reads_on;
+    bool has_told_all = w->is_hasty && w->parts[0].state == PART_WAITING;
+    bool over = w->starts ? w->starting == 0 : has_told_all || (watch_has_answer(w) && !reads_on);
     if (over) {
         watch_answer(w);
     }
@@ -395,6 +397,14 @@ static void watch_check_place(struct watch_part *part, struct replica *replica)
     }
 }
 
+/* Is another node to be asked about this place? Then which; 0: any with a replica. */
+static bool watch_is_elsewhere(const struct watch_part *part, struct replica *replica, uint32_t *node)
+{
+    bool has_all = replica != NULL && part->place.index > state_index(replica_state(replica));
+    *node = has_all ? watch_way_round(part) : 0;
+    return *node != 0 || (replica == NULL && !part->watch->call->request.forwarded);
+}
+
 /* What a shard with a place has; or wait for it, here or elsewhere. Not while others start: the answer then
  * is a cursor alone. Nor while the link that the answer would take is full: one put may wake thousands. */
 static void watch_part_look(struct watch_part *part)
@@ -405,25 +415,20 @@ static void watch_part_look(struct watch_part *part)
         return;
     }
     struct replica *replica = watch_replica(part);
-    bool has_all = replica != NULL && part->place.index > state_index(replica_state(replica));
-    uint32_t round = has_all ? watch_way_round(part) : 0;
-    if (round != 0) {
-        watch_ask(part, round);
-    } else if (replica != NULL && watch_is_beyond(part, replica)) {
-        watch_check_place(part, replica);
-    } else if (replica != NULL) {
-        if (watch_collect(part, replica_state(replica)) && !watch_has_answer(w)) {
-            watch_wait_here(part, replica);
-        }
-    } else if (w->call->request.forwarded) {
+    uint32_t node;
+    if (watch_is_elsewhere(part, replica, &node)) {
+        watch_ask(part, node);
+    } else if (replica == NULL) {
         part->err = DKV_NOT_LEADER;
-    } else {
-        watch_ask(part, 0);
+    } else if (watch_is_beyond(part, replica)) {
+        watch_check_place(part, replica);
+    } else if (watch_collect(part, replica_state(replica)) && !watch_has_answer(w)) {
+        watch_wait_here(part, replica);
     }
     watches_spend(&w->call->router->watches, LOOK_COST);
 }
 
-static void watch_placed(struct watch_part *part)
+void watch_placed(struct watch_part *part)
 {
     part->watch->starting -= part->placed ? 0 : 1;
     part->placed = true;
@@ -479,51 +484,6 @@ static void watch_part_start(struct watch_part *part)
     }
 }
 
-/* ---- another node's replica ---------------------------------------------------------------------------- */
-
-static void watch_on_heard(void *ctx, const struct watched *e)
-{
-    struct watch_part *part = ctx;
-    struct watch *w = part->watch;
-    watched_put(&w->items, e);
-    w->n++;
-    w->bytes += watched_cost(e);
-}
-
-/* The cursor that came with it, of this shard. */
-static bool watch_find_place(const struct watch_part *part, struct slice encoded, struct token_place *place)
-{
-    struct token cursor;
-    bool found = token_decode(encoded, &cursor) == DKV_OK && token_find(&cursor, part->shard, place);
-    token_fini(&cursor);
-    return found;
-}
-
-void watch_heard(struct watch_part *part, const struct reply *reply)
-{
-    struct watch *w = part->watch;
-    struct token_place place;
-    part->err = reply->err;
-    bool useful = reply->err == DKV_OK || reply->err == DKV_COMPACTED;
-    if (!useful || !watch_find_place(part, reply->token, &place)) {
-        part->err = DKV_UNAVAILABLE; /* the next look asks another node */
-        part->round_ms = router_now(w->call->router) + w->call->router->config.election_ms;
-        return;
-    }
-    if (part->placed && place.index < part->place.index) {
-        watch_begin_anew(w);
-        return;
-    }
-    part->place = place;
-    watch_placed(part);
-    w->compacted = w->compacted || reply->err == DKV_COMPACTED;
-    if (reply->err == DKV_OK &&
-        watched_each(w->call->router->doc, reply->value, watch_on_heard, part) != DKV_OK) {
-        w->items.failed = true; /* the place has moved on: rather no answer than a gap */
-        w->n++;
-    }
-}
-
 void watch_go_on(struct watch_part *part)
 {
     struct watch *w = part->watch;
@@ -550,9 +510,36 @@ static void watch_on_event(struct replica_watch *wait, dkv_err err)
 
 /* ---- the whole ---------------------------------------------------------------------------------------- */
 
+/* The round before the first, and the wait for its answers. True: both are over, or their time is. */
+static bool watch_gather(struct watch *w)
+{
+    bool has_time = router_now(w->call->router) < w->gather_ms;
+    for (; has_time && w->looked < w->part_count; w->looked++) {
+        struct watch_part *part = &w->parts[(w->first + w->looked) % w->part_count];
+        uint32_t node;
+        if (watch_is_elsewhere(part, watch_replica(part), &node)) {
+            if (!watch_has_credit(w)) {
+                return false;
+            }
+            watch_ask_ahead(part, node);
+            watches_spend(&w->call->router->watches, LOOK_COST);
+            has_time = !w->is_refused;
+        }
+    }
+    if (has_time && w->awaited > 0) {
+        return false;
+    }
+    w->gather_ms = 0;
+    w->looked = 0;
+    return true;
+}
+
 /* One round over the shards of which nothing is on its way; without credit it goes on later where it is. */
 static void watch_go(struct watch *w)
 {
+    if (w->gather_ms != 0 && !watch_gather(w)) {
+        return;
+    }
     for (; w->looked < w->part_count; w->looked++) {
         struct watch_part *part = &w->parts[(w->first + w->looked) % w->part_count];
         if (watch_waits_here(part) && watch_way_round(part) != 0 && watch_has_credit(w)) {
@@ -590,7 +577,7 @@ static void watch_settle(struct watch *w, bool end)
     }
 }
 
-static void watch_look(struct watch *w)
+void watch_look(struct watch *w)
 {
     if (!w->is_refused) {
         watch_go(w);
@@ -607,7 +594,11 @@ static void watches_sweep(struct router *r, struct link *list)
     while ((item = list_pop(&all)) != NULL) {
         struct watch *w = CONTAINER(item, struct watch, link);
         list_push(list, item);
-        if (r->stopped || w->call->abandoned || router_now(r) >= w->answer_ms) {
+        bool is_late = router_now(r) >= w->answer_ms;
+        if (is_late && w->gather_ms != 0 && list_empty(&w->line)) {
+            watch_go(w); /* it has not looked at the replicas here yet */
+        }
+        if (is_late || r->stopped || w->call->abandoned) {
             watch_settle(w, true);
         } else if (list_empty(&w->line)) {
             watch_look(w);
@@ -660,13 +651,14 @@ static struct watch *watch_new(struct router_call *call, uint32_t parts)
     uint64_t left = call->deadline_ms > now ? call->deadline_ms - now : 0;
     w->call = call;
     w->answer_ms = call->deadline_ms - watch_margin_ms(left);
+    w->is_hasty = q->forwarded && w->answer_ms < now + WATCH_LOOK_MS;
     w->limit = q->limit == 0 || q->limit > WATCH_EVENTS_MAX ? WATCH_EVENTS_MAX : q->limit;
     w->limit_bytes = q->limit_bytes == 0 || q->limit_bytes > SCAN_BYTES_MAX ? SCAN_BYTES_MAX : q->limit_bytes;
     w->quota = w->limit / parts > QUOTA_EVENTS ? w->limit / parts : QUOTA_EVENTS;
     w->quota = w->quota < w->limit ? w->quota : w->limit;
     w->quota_bytes = w->limit_bytes / parts > 0 ? w->limit_bytes / parts : 1;
     w->part_count = parts;
-    w->first = call->router->watches.turn++ % parts;
+    w->first = (uint32_t)rng_below(&call->router->watches.rng, parts);
     call->router->watches.parts += parts;
     return w;
 }
@@ -732,10 +724,13 @@ static void watch_begin(struct router_call *call, uint32_t shard, struct token *
         watch_place_part(w, i, shard != 0 ? shard : i + 1);
     }
     w->compacted = foreign || (w->starts && w->cursor.n > 0);
+    if (parts > 1 && !w->starts) {
+        uint64_t long_trip_ms = router_now(call->router) + call->router->config.election_ms / 2;
+        w->gather_ms = deadline_earlier(long_trip_ms, w->answer_ms);
+    }
     watch_enlist(w);
     watch_go(w);
-    bool is_cut_short = call->request.forwarded && w->answer_ms < router_now(call->router) + WATCH_LOOK_MS;
-    watch_settle(w, is_cut_short); /* the way back takes time, too */
+    watch_settle(w, false);
 }
 
 void watch_route(struct router_call *call)

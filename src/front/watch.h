@@ -19,16 +19,21 @@
  * about a millisecond of reading; a watch that finds none left stands in line, and goes on where it was.
  *
  * What is asked of another node goes on when the watch is answered by a different shard: it is parked, and
- * the next watch that wants the same, and no less of it, takes it over, with its answer if that has come. So
- * a poll costs another node one request at most, and no shard waits behind a busier one. What is parked lives
- * two seconds with its answer and about as long without, and is bounded in bytes. Questions have a bound
- * of their own, parked or not: the next poll of a watcher does not count twice what it is about to take over,
- * and a client that asks and leaves, again and again, is refused in the end. */
+ * the next watch that wants the same, and no less of it, takes it over, with its answer if that has come.
+ * What is parked lives two seconds with its answer and about as long without, and is bounded in bytes.
+ * Questions have a bound of their own, parked or not: the next poll of a watcher does not count twice what it
+ * is about to take over, and a client that asks and leaves, again and again, is refused in the end.
+ *
+ * A slow watcher finds nothing parked, and the shards here would answer all its polls. So a watch of several
+ * shards first gathers: where nothing is parked it asks what there is now, and waits for that, half an
+ * election timeout at most. So no shard waits behind a nearer or a busier one, and a watcher that keeps up
+ * does not wait for the quiet ones. */
 #ifndef DKV_FRONT_WATCH_H
 #define DKV_FRONT_WATCH_H
 
 #include "base/limits.h"
 #include "base/list.h"
+#include "base/rng.h"
 #include "proto/request.h"
 
 struct router;
@@ -47,7 +52,7 @@ struct watches {
     uint64_t asks;     /* questions to other nodes, for a watch or parked */
     uint64_t look_ms;  /* when to look for deadlines and lost replicas; UINT64_MAX: nothing waits */
     uint64_t brief_ms; /* the same for the brief ones */
-    uint32_t turn;     /* which shard comes first in the next answer, so that each does in its turn */
+    struct rng rng;    /* which shard comes first in an answer: watchers in step would defeat a rota */
     /* Asked of other nodes, for nobody; by a hash of key and place. */
     struct link parked[WATCH_BUCKETS];
 };

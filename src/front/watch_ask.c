@@ -1,13 +1,15 @@
 /* watch_ask.c - watching shards that have no replica here, or one that is left behind.
  *
  *   ask -> heard: the watch goes on
- *       -> its watch is answered by another shard: parked -> taken over, on its way or answered
- *                                                         -> nobody wants it in time: freed */
+ *       -> its watch gathers, or is answered by another shard: parked -> taken over, on its way or answered
+ *                                                                     -> nobody wants it in time: freed */
 #include "base/hash.h"
 #include "base/mem.h"
 #include "front/watch_internal.h"
+#include "proto/watched.h"
 
 #define ASK_MS           2000u
+#define GATHER_MS        80u /* so short that the other node waits for no event */
 #define PARKED_MS        2000u
 #define PARKED_BYTES_MAX (16u << 20) /* of answers; what would go beyond is asked for again */
 
@@ -22,6 +24,7 @@ struct watch_ask {
     bool by_prefix;
     bool starts;
     bool answered;
+    dkv_err err; /* once answered: DKV_OK or DKV_COMPACTED */
     struct token_place place;
     uint32_t limit; /* what was asked for at most */
     uint32_t limit_bytes;
@@ -35,7 +38,7 @@ static void ask_free(struct watch_ask *ask)
     struct watches *ws = &ask->router->watches;
     list_remove(&ask->link);
     ws->asks--;
-    ws->parked_bytes -= ask->answered ? ask->body.len : 0;
+    ws->parked_bytes -= ask->answered ? ask->body.len + ask->token.len : 0;
     buf_fini(&ask->key);
     buf_fini(&ask->token);
     buf_fini(&ask->body);
@@ -46,42 +49,108 @@ static void ask_free(struct watch_ask *ask)
 static void ask_keep(struct watch_ask *ask, const struct reply *reply)
 {
     struct watches *ws = &ask->router->watches;
-    bool fits = ws->parked_bytes + reply->value.len <= PARKED_BYTES_MAX;
-    if (reply->err == DKV_OK && fits && !ask->starts) {
+    size_t bytes = reply->value.len + reply->token.len;
+    buf_reset(&ask->token);
+    if (watch_has_cursor(reply) && !ask->starts && ws->parked_bytes + bytes <= PARKED_BYTES_MAX) {
         buf_put(&ask->body, reply->value);
-        buf_reset(&ask->token);
         buf_put(&ask->token, reply->token);
     }
-    if (ask->body.len == 0 || !buf_ok(&ask->body) || !buf_ok(&ask->token)) {
+    if (ask->token.len == 0 || !buf_ok(&ask->body) || !buf_ok(&ask->token)) {
         ask_free(ask);
         return;
     }
     ask->answered = true;
-    ws->parked_bytes += ask->body.len;
+    ask->err = reply->err;
+    ws->parked_bytes += bytes;
+}
+
+/* The next look asks another node. */
+static void ask_failed(struct watch_part *part)
+{
+    const struct router *r = part->watch->call->router;
+    part->err = DKV_UNAVAILABLE;
+    part->round_ms = router_now(r) + r->config.election_ms;
+}
+
+static void ask_on_event(void *ctx, const struct watched *e)
+{
+    struct watch_part *part = ctx;
+    struct watch *w = part->watch;
+    watched_put(&w->items, e);
+    w->n++;
+    w->bytes += watched_cost(e);
+}
+
+/* The cursor that came with it, of this shard. */
+static bool ask_find_place(const struct watch_part *part, struct slice encoded, struct token_place *place)
+{
+    struct token cursor;
+    bool found = token_decode(encoded, &cursor) == DKV_OK && token_find(&cursor, part->shard, place);
+    token_fini(&cursor);
+    return found;
+}
+
+/* Another node answered: take that in. */
+static void ask_heard(struct watch_part *part, const struct reply *reply)
+{
+    struct watch *w = part->watch;
+    struct token_place place;
+    part->err = reply->err;
+    if (!watch_has_cursor(reply) || !ask_find_place(part, reply->token, &place)) {
+        ask_failed(part);
+        return;
+    }
+    if (part->placed && place.index < part->place.index) {
+        watch_begin_anew(w);
+        return;
+    }
+    part->place = place;
+    watch_placed(part);
+    w->compacted = w->compacted || reply->err == DKV_COMPACTED;
+    if (reply->err == DKV_OK &&
+        watched_each(w->call->router->doc, reply->value, ask_on_event, part) != DKV_OK) {
+        w->items.failed = true; /* the place has moved on: rather no answer than a gap */
+        w->n++;
+    }
 }
 
 static void ask_on_reply(struct forward *f, const struct reply *reply)
 {
     struct watch_ask *ask = CONTAINER(f, struct watch_ask, forward);
     struct watch_part *part = ask->part;
-    if (reply->err != DKV_OK && reply->err != DKV_COMPACTED) {
+    if (!watch_has_cursor(reply)) {
         router_note_failure(ask->router, ask->shard, f->node);
     }
     if (part == NULL) {
         ask_keep(ask, reply);
         return;
     }
+    struct watch *w = part->watch;
+    if (w->gather_ms != 0) {
+        watch_ask_park(part);
+        ask_keep(ask, reply);
+        if (!watch_has_cursor(reply)) {
+            ask_failed(part);
+        }
+        if (--w->awaited == 0 && list_empty(&w->line)) {
+            watch_look(w);
+        }
+        return;
+    }
     part->state = PART_IDLE;
     part->ask = NULL;
     ask_free(ask);
-    watch_heard(part, reply);
+    ask_heard(part, reply);
     watch_go_on(part);
 }
 
-/* The first question of a short poll is answered within it, or its cursor would never move on; the other node
- * may be a look late. 0: it is no such question. */
+/* Who gathers is answered at once. The first question of a short poll is answered within it, or its cursor
+ * would never move on; the other node may be a look late. 0: it is no such question. */
 static uint64_t ask_sooner_ms(const struct watch_part *part, uint64_t now)
 {
+    if (part->watch->gather_ms != 0) {
+        return now + GATHER_MS;
+    }
     uint64_t end = part->watch->answer_ms;
     if (!part->placed || part->asked || end >= now + ASK_MS + WATCH_LOOK_MS) {
         return 0;
@@ -179,16 +248,9 @@ static struct watch_ask *ask_find_parked(const struct watch_part *part)
     return NULL;
 }
 
-void watch_ask(struct watch_part *part, uint32_t node)
+/* Take over that parked question; NULL: ask a new one. */
+static void ask_await(struct watch_part *part, struct watch_ask *ask, uint32_t node)
 {
-    struct watch_ask *ask = part->placed ? ask_find_parked(part) : NULL;
-    part->attempts = ask == NULL ? part->attempts : ask->attempts;
-    if (ask != NULL && ask->answered) {
-        struct reply reply = {.value = buf_slice(&ask->body), .token = buf_slice(&ask->token)};
-        watch_heard(part, &reply);
-        ask_free(ask);
-        return;
-    }
     if (ask != NULL) {
         list_remove(&ask->link);
         ask->part = part;
@@ -205,6 +267,33 @@ void watch_ask(struct watch_part *part, uint32_t node)
     part->err = ask == NULL ? DKV_UNAVAILABLE : part->err;
 }
 
+void watch_ask(struct watch_part *part, uint32_t node)
+{
+    struct watch *w = part->watch;
+    struct watch_ask *ask = part->placed ? ask_find_parked(part) : NULL;
+    part->attempts = ask == NULL ? part->attempts : ask->attempts;
+    if (ask == NULL || !ask->answered) {
+        ask_await(part, ask, node);
+        return;
+    }
+    struct reply reply = {.err = ask->err, .value = buf_slice(&ask->body), .token = buf_slice(&ask->token)};
+    uint32_t before = w->n;
+    ask_heard(part, &reply);
+    ask_free(ask);
+    part->asked = true;
+    if (w->n == before && !w->compacted && part->err == DKV_OK) {
+        ask_await(part, NULL, node);
+    }
+}
+
+void watch_ask_ahead(struct watch_part *part, uint32_t node)
+{
+    if (ask_find_parked(part) == NULL) {
+        ask_await(part, NULL, node);
+        part->watch->awaited += part->state == PART_ASKED;
+    }
+}
+
 void watch_ask_park(struct watch_part *part)
 {
     struct watch_ask *ask = part->ask;
@@ -215,7 +304,7 @@ void watch_ask_park(struct watch_part *part)
     part->state = PART_IDLE;
 }
 
-/* No answer is kept without a body: where there are no bytes there is none. */
+/* No answer is kept without a cursor: where there are no bytes there is none. */
 void watch_ask_sweep(struct router *r, bool all)
 {
     struct watches *ws = &r->watches;

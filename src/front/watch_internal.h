@@ -53,8 +53,11 @@ struct watch {
     uint64_t answer_ms; /* when it is answered at the latest */
     bool starts;        /* some shard starts now: answered when all have */
     uint32_t starting;
+    uint64_t gather_ms; /* it gathers, until then at most; 0: not, or no longer */
+    uint32_t awaited;   /* answers, while it does */
     bool compacted;
-    bool is_refused;  /* there was no room for a question: it asks no more, and is soon answered */
+    bool is_hasty;   /* another node's, with little time: the way back takes some, so it waits for no event */
+    bool is_refused; /* there was no room for a question: it asks no more, and is soon answered */
     struct buf items; /* events of the answer */
     uint32_t n;
     size_t bytes;
@@ -74,6 +77,11 @@ static inline void watches_spend(struct watches *ws, size_t cost)
     ws->credit -= cost < ws->credit ? cost : ws->credit;
 }
 
+static inline bool watch_has_cursor(const struct reply *reply)
+{
+    return reply->err == DKV_OK || reply->err == DKV_COMPACTED;
+}
+
 /* What it costs to look at an event or a parked question that is not wanted. */
 #define WATCH_STEP_COST 32u
 
@@ -81,14 +89,22 @@ static inline void watches_spend(struct watches *ws, size_t cost)
  * take over what is parked, which may be an answer: then it is heard at once. */
 void watch_ask(struct watch_part *part, uint32_t node);
 
+/* While the watch gathers: unless something is parked for part, ask for what there is now. The answer will be
+ * parked, so that it is taken in its turn. */
+void watch_ask_ahead(struct watch_part *part, uint32_t node);
+
 /* The watch is answered: what was asked is for the next one. */
 void watch_ask_park(struct watch_part *part);
 
-/* Another node answered: take that in. */
-void watch_heard(struct watch_part *part, const struct reply *reply);
+/* Another node has said where part is; or that no log goes so far, and then every shard starts now. */
+void watch_placed(struct watch_part *part);
+void watch_begin_anew(struct watch *w);
 
-/* After that: answer the watch if there is something to answer with, else look at part again. */
+/* After its answer: answer the watch if there is something to answer with, else look at part again. */
 void watch_go_on(struct watch_part *part);
+
+/* Go on with all its shards, and answer it if there is something to answer with. */
+void watch_look(struct watch *w);
 
 /* Answers that were parked for too long go, or all of them. */
 void watch_ask_sweep(struct router *r, bool all);

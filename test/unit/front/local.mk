@@ -57,6 +57,7 @@ test_front_SOURCES = \
 	test/unit/front/test_snapshots.c \
 	test/unit/front/test_steady.c \
 	test/unit/front/test_watch.c \
+	test/unit/front/test_watch_fair.c \
 	test/unit/front/test_watch_load.c \
 	test/unit/front/watcher.c \
 	test/unit/front/watcher.h \

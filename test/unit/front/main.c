@@ -29,6 +29,7 @@ int main(void)
     srunner_add_suite(runner, resp_order_suite());
     srunner_add_suite(runner, scan_suite());
     srunner_add_suite(runner, watch_suite());
+    srunner_add_suite(runner, watch_fair_suite());
     srunner_add_suite(runner, watch_load_suite());
     srunner_add_suite(runner, cluster_suite());
     srunner_add_suite(runner, deadlines_suite());

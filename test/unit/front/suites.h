@@ -51,6 +51,7 @@ Suite *snapshots_suite(void);
 Suite *steady_suite(void);
 Suite *apart_suite(void);
 Suite *watch_suite(void);
+Suite *watch_fair_suite(void);
 Suite *watch_load_suite(void);
 
 #endif

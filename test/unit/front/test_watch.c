@@ -290,35 +290,6 @@ START_TEST(a_watch_goes_on_without_a_leader_and_starts_only_with_one)
 }
 END_TEST
 
-/* Each poll is answered by the other shard before the question to the frozen replica has run out. */
-START_TEST(a_frozen_replica_is_left_though_another_shard_is_busy)
-{
-    struct world *w = running(5, 3);
-    struct watcher watcher;
-    char keys[4][16] = {0};
-    for (unsigned i = 0; keys[1][0] == '\0' || keys[3][0] == '\0'; i++) {
-        char key[16];
-        snprintf(key, sizeof key, "x%u", i);
-        memcpy(keys[ring_find(node_ring(w->hosts[5].node), slice_str(key))], key, sizeof key);
-    }
-    ck_assert_ptr_null(map_replica_on(map_shard(w->map, 1), 5));
-    pass_ms(w, 3000);
-    watcher_init(&watcher, w, "x", true);
-    ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
-    world_sleep(w, map_shard(w->map, 1)->replicas[0].node, 60000);
-    pass_ms(w, 1000);
-    do_put(w, 2, keys[1], "quiet");
-    for (unsigned i = 0; i < 40; i++) {
-        do_put(w, 5, keys[3], "busy");
-        ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
-        pass_ms(w, 100);
-    }
-    ck_assert_ptr_nonnull(strstr(buf_text(&watcher.seen), "=quiet"));
-    watcher_fini(&watcher);
-    world_free(w);
-}
-END_TEST
-
 /* It has no room for entries, hears its leader, and says that nothing has happened. */
 START_TEST(a_replica_that_lags_is_not_the_only_one_that_is_asked)
 {
@@ -419,33 +390,6 @@ START_TEST(a_node_that_stops_answers_its_watchers)
     do_put(w, 2, "k1", "x");
     ck_assert_int_eq(watcher_poll(&one, 2), DKV_OK); /* elsewhere with his cursor */
     ck_assert_uint_eq(one.n, 1);
-    watcher_fini(&one);
-    world_free(w);
-}
-END_TEST
-
-START_TEST(a_busy_shard_keeps_no_other_from_being_heard)
-{
-    struct world *w = running(5, 4);
-    char busy[16];
-    char quiet[16];
-    struct watcher one;
-    uint32_t node = 1;
-    find_here_and_elsewhere(w, node, busy, quiet);
-    watcher_init(&one, w, "", true);
-    one.q.limit = 1;
-    ck_assert_int_eq(watcher_poll(&one, node), DKV_OK);
-    do_put(w, 2, quiet, "x");
-    for (int i = 0; i < 20; i++) { /* whoever watches never gets to the end of them */
-        do_put(w, 2, busy, "x");
-        do_put(w, 2, busy, "x");
-        ck_assert_int_eq(watcher_poll(&one, node), DKV_OK);
-        ck_assert_uint_eq(one.events, 1);
-    }
-    buf_put_u8(&one.seen, 0);
-    char line[32];
-    snprintf(line, sizeof line, "PUT %s=", quiet); /* the busy key may begin with the quiet one */
-    ck_assert_ptr_nonnull(strstr((const char *)one.seen.data, line));
     watcher_fini(&one);
     world_free(w);
 }
@@ -758,13 +702,11 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_cursor_beyond_the_log_begins_anew_and_says_so);
     tcase_add_test(t, a_cursor_that_makes_no_sense_is_refused);
     tcase_add_test(t, a_watch_goes_on_without_a_leader_and_starts_only_with_one);
-    tcase_add_test(t, a_frozen_replica_is_left_though_another_shard_is_busy);
     tcase_add_test(t, a_replica_that_lags_is_not_the_only_one_that_is_asked);
     tcase_add_loop_test(t, the_cursor_of_short_polls_with_pauses_moves_on_at_a_node_without_a_replica, 0, 3);
     tcase_add_test(t, a_poll_without_events_is_answered_within_its_time);
     tcase_add_test(t, a_short_poll_does_not_leave_a_replica_that_answers_for_one_that_is_frozen);
     tcase_add_test(t, a_node_that_stops_answers_its_watchers);
-    tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
     tcase_add_test(t, a_watch_from_another_node_starts_again_when_its_read_was_canceled);
     tcase_add_test(t, no_watch_gets_more_than_it_asked_for_of_what_another_one_left);
     tcase_add_test(t, what_a_watch_leaves_behind_counts_until_it_is_gone);
