@@ -131,6 +131,7 @@ static void ask_on_reply(struct forward *f, const struct reply *reply)
         ask_keep(ask, reply);
         if (!watch_has_cursor(reply)) {
             ask_failed(part);
+            part->asked = false; /* so that another replica can make up for it within a short poll */
         }
         if (--w->awaited == 0 && list_empty(&w->line)) {
             watch_look(w);

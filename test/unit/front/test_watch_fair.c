@@ -284,6 +284,24 @@ START_TEST(a_short_poll_says_that_a_shard_elsewhere_has_no_leader)
 }
 END_TEST
 
+START_TEST(a_short_poll_does_not_fail_for_one_replica_that_knows_no_leader)
+{
+    struct world *w = running(5, 3);
+    struct watcher one;
+    net_sim_calm(w->net);
+    watcher_init(&one, w, "", true);
+    ck_assert_int_eq(watcher_poll(&one, 5), DKV_OK);
+    ck_assert_uint_eq(router_any_replica(w->hosts[5].router, 1), 1);
+    cut_link(w, 1, 2, true);
+    cut_link(w, 1, 3, true);
+    pass_ms(w, 3000);
+    ck_assert(node_is_left_behind(w->hosts[1].node, 1));
+    ck_assert_int_eq(watcher_poll(&one, 5), DKV_OK);
+    watcher_fini(&one);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(events_here_do_not_wait_long_for_nodes_that_are_frozen)
 {
     struct world *w = running(5, 4);
@@ -346,6 +364,7 @@ Suite *watch_fair_suite(void)
     tcase_add_test(t, a_node_that_is_asked_much_at_once_does_not_say_that_it_has_nothing);
     tcase_add_test(t, a_watcher_that_seldom_polls_does_not_stay_with_a_replica_that_lags);
     tcase_add_test(t, a_short_poll_says_that_a_shard_elsewhere_has_no_leader);
+    tcase_add_test(t, a_short_poll_does_not_fail_for_one_replica_that_knows_no_leader);
     tcase_add_loop_test(t, events_here_do_not_wait_long_for_nodes_that_are_frozen, 0, 4);
     tcase_add_test(t, a_watcher_that_keeps_up_waits_for_no_quiet_shard);
     suite_add_tcase(s, t);
