@@ -146,17 +146,13 @@ END_TEST
 
 START_TEST(a_watcher_too_far_behind_is_told_so_and_goes_on_after_reading_anew)
 {
-    static char large[30 * 1024 + 1];
-    memset(large, 'x', sizeof large - 1);
     struct world *w = running(5, 2);
     for (uint32_t node = 1; node <= 5; node++) {
         struct watcher one;
         char text[512];
         watcher_init(&one, w, "k", true);
         ck_assert_int_eq(watcher_poll(&one, node), DKV_OK);
-        for (int i = 0; i < 160; i++) {
-            do_put(w, 1, "k", large);
-        }
+        do_large_puts(w, 1, "k", 160);
         pass_ms(w, 500); /* to all replicas */
         dkv_err err = watcher_poll(&one, node);
         if (err == DKV_OK) { /* a node without the shard had asked on already, and so heard the first one */

@@ -125,8 +125,6 @@ END_TEST
 
 START_TEST(a_busy_shard_does_not_hide_that_events_of_another_are_gone)
 {
-    static char large[30 * 1024 + 1];
-    memset(large, 'x', sizeof large - 1);
     struct world *w = running(5, 4);
     char here[16];
     char elsewhere[16];
@@ -134,9 +132,7 @@ START_TEST(a_busy_shard_does_not_hide_that_events_of_another_are_gone)
     find_here_and_elsewhere(w, 1, here, elsewhere);
     watcher_init(&one, w, "", true);
     ck_assert_int_eq(watcher_poll(&one, 2), DKV_OK);
-    for (int i = 0; i < 160; i++) {
-        do_put(w, 2, elsewhere, large);
-    }
+    do_large_puts(w, 2, elsewhere, 160);
     for (int i = 0; i < 3 && one.err == DKV_OK; i++) {
         do_put(w, 2, here, "x");
         pass_ms(w, _i == 0 ? 200 : 5000);
@@ -151,8 +147,6 @@ END_TEST
 /* Else the ring would lose what the cursor stands at, though nothing of it is for this watcher. */
 START_TEST(the_cursor_of_a_quiet_shard_elsewhere_moves_on_beside_a_busy_one)
 {
-    static char large[30 * 1024 + 1];
-    memset(large, 'x', sizeof large - 1);
     struct world *w = running(5, 4);
     char here[16];
     char elsewhere[16];
@@ -163,9 +157,7 @@ START_TEST(the_cursor_of_a_quiet_shard_elsewhere_moves_on_beside_a_busy_one)
     watcher_init(&one, w, "wanted", true);
     ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
     for (int i = 0; i < 5; i++) {
-        for (int k = 0; k < 40; k++) {
-            do_put(w, 2, elsewhere, large);
-        }
+        do_large_puts(w, 2, elsewhere, 40);
         do_put(w, 2, wanted, "x");
         pass_ms(w, 5000);
         ck_assert_int_eq(watcher_poll(&one, 1), DKV_OK);
@@ -207,8 +199,6 @@ END_TEST
 START_TEST(a_node_that_is_asked_much_at_once_does_not_say_that_it_has_nothing)
 {
     enum { WATCHERS = 100 };
-    static char large[30 * 1024 + 1];
-    memset(large, 'x', sizeof large - 1);
     struct world *w = running(5, 4);
     char here[16];
     char elsewhere[16];
@@ -219,7 +209,7 @@ START_TEST(a_node_that_is_asked_much_at_once_does_not_say_that_it_has_nothing)
         watcher_init(&all[i], w, "", true);
         ck_assert_int_eq(watcher_poll(&all[i], 1), DKV_OK);
     }
-    do_put(w, 2, elsewhere, large);
+    do_large_puts(w, 2, elsewhere, 1);
     do_put(w, 2, here, "x");
     pass_ms(w, 200);
     for (size_t i = 0; i < WATCHERS; i++) {
@@ -351,8 +341,8 @@ END_TEST
 
 Suite *watch_fair_suite(void)
 {
-    Suite *s = suite_create("watch_fair");
-    TCase *t = tcase_create("watch_fair");
+    Suite *s = suite_create("watch fair");
+    TCase *t = tcase_create("watch fair");
     tcase_set_timeout(t, 120);
     tcase_add_test(t, a_busy_shard_keeps_no_other_from_being_heard);
     tcase_add_test(t, a_frozen_replica_is_left_though_another_shard_is_busy);

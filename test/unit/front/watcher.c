@@ -98,6 +98,15 @@ void do_put(struct world *w, uint32_t node, const char *key, const char *value)
     said_fini(&s);
 }
 
+void do_large_puts(struct world *w, uint32_t node, const char *key, unsigned n)
+{
+    static char large[30 * 1024 + 1];
+    memset(large, 'x', sizeof large - 1);
+    for (unsigned i = 0; i < n; i++) {
+        do_put(w, node, key, large);
+    }
+}
+
 void find_here_and_elsewhere(struct world *w, uint32_t node, char here[16], char elsewhere[16])
 {
     here[0] = '\0';

@@ -38,6 +38,9 @@ const char *watcher_said(struct watcher *w, char out[512]);
 /* Something to see: a put through that node, which has to succeed. */
 void do_put(struct world *w, uint32_t node, const char *key, const char *value);
 
+/* So many of them, each of 30 KiB of x: 160 are more than a ring of events holds. */
+void do_large_puts(struct world *w, uint32_t node, const char *key, unsigned n);
+
 /* A key of a shard with a replica at that node, and one of a shard without. */
 void find_here_and_elsewhere(struct world *w, uint32_t node, char here[16], char elsewhere[16]);
 
