@@ -52,6 +52,13 @@ void watches_fini(struct watches *ws)
 
 /* ---- answering ---------------------------------------------------------------------------------------- */
 
+void watch_add(struct watch *w, const struct watched *e)
+{
+    watched_put(&w->items, e);
+    w->n++;
+    w->bytes += watched_cost(e);
+}
+
 static void watch_free(struct watch *w)
 {
     w->call->router->watches.parts -= w->part_count;
@@ -276,11 +283,9 @@ static bool watch_visit(void *ctx, const struct event *event)
         if (walk->stopped) {
             return false;
         }
-        watched_put(&w->items, &e);
+        watch_add(w, &e);
         part->n++;
         part->bytes += watched_cost(&e);
-        w->n++;
-        w->bytes += watched_cost(&e);
         cost += watched_cost(&e);
     }
     part->place.index = event->index;
@@ -340,7 +345,7 @@ static void watch_wait_here(struct watch_part *part, struct replica *replica)
 static bool watch_is_over(struct watch *w)
 {
     bool reads_on = w->call->router->watches.in_line.next == &w->line && watch_has_room(w);
-    bool has_told_all = w->is_hasty && w->parts[0].state == PART_WAITING;
+    bool has_told_all = w->call->request.at_once && w->parts[0].state == PART_WAITING;
     bool over = w->starts ? w->starting == 0 : has_told_all || (watch_has_answer(w) && !reads_on);
     if (over) {
         watch_answer(w);
@@ -651,7 +656,6 @@ static struct watch *watch_new(struct router_call *call, uint32_t parts)
     uint64_t left = call->deadline_ms > now ? call->deadline_ms - now : 0;
     w->call = call;
     w->answer_ms = call->deadline_ms - watch_margin_ms(left);
-    w->is_hasty = q->forwarded && w->answer_ms < now + WATCH_LOOK_MS;
     w->limit = q->limit == 0 || q->limit > WATCH_EVENTS_MAX ? WATCH_EVENTS_MAX : q->limit;
     w->limit_bytes = q->limit_bytes == 0 || q->limit_bytes > SCAN_BYTES_MAX ? SCAN_BYTES_MAX : q->limit_bytes;
     w->quota = w->limit / parts > QUOTA_EVENTS ? w->limit / parts : QUOTA_EVENTS;

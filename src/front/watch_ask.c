@@ -9,7 +9,6 @@
 #include "proto/watched.h"
 
 #define ASK_MS           2000u
-#define GATHER_MS        80u /* so short that the other node waits for no event */
 #define PARKED_MS        2000u
 #define PARKED_BYTES_MAX (16u << 20) /* of answers; what would go beyond is asked for again */
 
@@ -74,11 +73,7 @@ static void ask_failed(struct watch_part *part)
 
 static void ask_on_event(void *ctx, const struct watched *e)
 {
-    struct watch_part *part = ctx;
-    struct watch *w = part->watch;
-    watched_put(&w->items, e);
-    w->n++;
-    w->bytes += watched_cost(e);
+    watch_add(ctx, e);
 }
 
 /* The cursor that came with it, of this shard. */
@@ -107,8 +102,7 @@ static void ask_heard(struct watch_part *part, const struct reply *reply)
     part->place = place;
     watch_placed(part);
     w->compacted = w->compacted || reply->err == DKV_COMPACTED;
-    if (reply->err == DKV_OK &&
-        watched_each(w->call->router->doc, reply->value, ask_on_event, part) != DKV_OK) {
+    if (reply->err == DKV_OK && watched_each(w->call->router->doc, reply->value, ask_on_event, w) != DKV_OK) {
         w->items.failed = true; /* the place has moved on: rather no answer than a gap */
         w->n++;
     }
@@ -145,18 +139,22 @@ static void ask_on_reply(struct forward *f, const struct reply *reply)
     watch_go_on(part);
 }
 
-/* Who gathers is answered at once. The first question of a short poll is answered within it, or its cursor
- * would never move on; the other node may be a look late. 0: it is no such question. */
-static uint64_t ask_sooner_ms(const struct watch_part *part, uint64_t now)
+/* Who gathers waits for no event. The first question of a short poll is answered within it, or its cursor
+ * would never move on; the other node may be a look late. False: it is no such question. */
+static bool ask_cut_short(const struct watch_part *part, struct forward *f)
 {
-    if (part->watch->gather_ms != 0) {
-        return now + GATHER_MS;
+    const struct watch *w = part->watch;
+    uint64_t now = router_now(w->call->router);
+    if (w->gather_ms != 0) {
+        f->request.at_once = true;
+        return true;
     }
-    uint64_t end = part->watch->answer_ms;
-    if (!part->placed || part->asked || end >= now + ASK_MS + WATCH_LOOK_MS) {
-        return 0;
+    if (!part->placed || part->asked || w->answer_ms >= now + ASK_MS + WATCH_LOOK_MS) {
+        return false;
     }
-    return end > now + WATCH_LOOK_MS ? end - WATCH_LOOK_MS : now + 1;
+    f->request.at_once = w->answer_ms <= now + WATCH_LOOK_MS;
+    f->sooner_ms = f->request.at_once ? now + 1 : w->answer_ms - WATCH_LOOK_MS;
+    return true;
 }
 
 /* First the replica that has not failed; then one after the other, for one that lags says "nothing", too. A
@@ -175,10 +173,9 @@ static bool ask_send(struct watch_ask *ask, struct watch_part *part, uint32_t no
             node != 0 ? node : router_replica_from(r, part->shard, r->asked[part->shard] + part->attempts),
         .request = q,
         .deadline_ms = router_now(r) + ASK_MS, /* it outlives its watch */
-        .sooner_ms = ask_sooner_ms(part, router_now(r)),
         .cb = ask_on_reply,
     };
-    part->attempts += ask->forward.sooner_ms == 0;
+    part->attempts += !ask_cut_short(part, &ask->forward);
     ask->attempts = part->attempts;
     return ask->forward.node != 0 && node_forward(router_node(r), &ask->forward) == DKV_OK;
 }

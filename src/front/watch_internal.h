@@ -6,6 +6,7 @@
 #include "front/router_internal.h"
 #include "front/watch.h"
 #include "proto/token.h"
+#include "proto/watched.h"
 #include "shard/replica_watch.h"
 
 #define WATCH_LOOK_MS 50u /* between looks for deadlines and shards to be tried again */
@@ -56,8 +57,7 @@ struct watch {
     uint64_t gather_ms; /* it gathers, until then at most; 0: not, or no longer */
     uint32_t awaited;   /* answers, while it does */
     bool compacted;
-    bool is_hasty;   /* another node's, with little time: the way back takes some, so it waits for no event */
-    bool is_refused; /* there was no room for a question: it asks no more, and is soon answered */
+    bool is_refused;  /* there was no room for a question: it asks no more, and is soon answered */
     struct buf items; /* events of the answer */
     uint32_t n;
     size_t bytes;
@@ -95,6 +95,9 @@ void watch_ask_ahead(struct watch_part *part, uint32_t node);
 
 /* The watch is answered: what was asked is for the next one. */
 void watch_ask_park(struct watch_part *part);
+
+/* One more event for the answer. */
+void watch_add(struct watch *w, const struct watched *e);
 
 /* Another node has said where part is; or that no log goes so far, and then every shard starts now. */
 void watch_placed(struct watch_part *part);

@@ -83,6 +83,7 @@ static const struct native_field native_params[] = {
     PARAM("", BOOL, detour, 0, 1, NATIVE_LEADERS, false), /* between nodes alone */
     PARAM("queue", BOOL, queue, 0, 1, BIT(OP_LOCK), false),
     PARAM("from", TEXT, from, 0, NODE_NAME_MAX, BIT(OP_TRANSFER), false),
+    PARAM("", BOOL, at_once, 0, 1, BIT(OP_WATCH), false), /* between nodes alone */
 };
 
 static const struct native_field native_results[] = {

@@ -114,6 +114,7 @@ struct request {
     bool forwarded;     /* came from another node */
     bool detour;        /* with forwarded: from one that does not reach the leader: pass it on there, and
                            without this; else one that was forwarded is never forwarded again */
+    bool at_once;       /* WATCH, with forwarded: answer with what there is, and wait for no event */
     struct write_id id; /* writes */
     uint64_t until;     /* writes with an id, from clients: not to be applied later, by the clock of
                            the node asked, ms; 0: no identity counts */

@@ -187,6 +187,9 @@ START_TEST(a_busy_shard_does_not_hide_that_the_place_of_one_elsewhere_is_in_no_l
     buf_reset(&one.cursor);
     token_encode(&cursor, &one.cursor);
     do_put(w, 1, here, "x");
+    for (uint32_t node = 2; node <= 5; node++) { /* the second time an index is slow to be confirmed */
+        net_sim_move(w->net, node, _i == 0 ? 0 : 8);
+    }
     pass_ms(w, 200);
     ck_assert_int_eq(watcher_poll(&one, 1), DKV_COMPACTED);
     token_fini(&cursor);
@@ -350,7 +353,7 @@ Suite *watch_fair_suite(void)
     tcase_add_loop_test(t, watchers_with_room_for_one_event_hear_of_all_shards_in_time, 0, 2);
     tcase_add_loop_test(t, a_busy_shard_does_not_hide_that_events_of_another_are_gone, 0, 2);
     tcase_add_test(t, the_cursor_of_a_quiet_shard_elsewhere_moves_on_beside_a_busy_one);
-    tcase_add_test(t, a_busy_shard_does_not_hide_that_the_place_of_one_elsewhere_is_in_no_log);
+    tcase_add_loop_test(t, a_busy_shard_does_not_hide_that_the_place_of_one_elsewhere_is_in_no_log, 0, 2);
     tcase_add_test(t, a_node_that_is_asked_much_at_once_does_not_say_that_it_has_nothing);
     tcase_add_test(t, a_watcher_that_seldom_polls_does_not_stay_with_a_replica_that_lags);
     tcase_add_test(t, a_short_poll_says_that_a_shard_elsewhere_has_no_leader);

@@ -455,6 +455,23 @@ START_TEST(clients_say_until_and_nodes_say_not_after)
 }
 END_TEST
 
+START_TEST(only_nodes_ask_a_watch_to_answer_at_once)
+{
+    const struct request req = {.op = OP_WATCH, .key = slice_str("k"), .at_once = true};
+    struct request back;
+    uint32_t id = 0;
+    struct buf bytes = {0};
+    native_put_request(&bytes, 1, &req);
+    ck_assert_int_eq(native_parse_request(buf_slice(&bytes), &id, &back, NULL), DKV_OK);
+    ck_assert(!back.at_once);
+    buf_reset(&bytes);
+    native_put_forward(&bytes, &req);
+    ck_assert_int_eq(native_take_forward(buf_slice(&bytes), &back), DKV_OK);
+    ck_assert(back.at_once);
+    buf_fini(&bytes);
+}
+END_TEST
+
 /* Formats on the wire: what these say must be said for ever. */
 static const struct {
     struct request request;
@@ -634,6 +651,7 @@ Suite *native_suite(void)
     tcase_add_loop_test(cases, what_nodes_pass_on_comes_back_unless_it_is_cut, 0, 200);
     tcase_add_test(cases, the_largest_values_and_bodies_fit_a_request);
     tcase_add_test(cases, clients_say_until_and_nodes_say_not_after);
+    tcase_add_test(cases, only_nodes_ask_a_watch_to_answer_at_once);
     tcase_add_test(cases, the_bytes_between_nodes_are_those_of_the_protocol);
     tcase_add_loop_test(cases, what_an_operation_has_looks_so, 0,
                         (int)(sizeof golden_requests / sizeof golden_requests[0]));
