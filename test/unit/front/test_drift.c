@@ -69,6 +69,16 @@ static void let_drift(uint32_t node)
     ck_assert(in_doubt(node));
 }
 
+/* As if a verdict had just been applied; its state stays what it is. */
+static void doubt_now(uint32_t node)
+{
+    struct replica *r = world_replica(world, node, SHARD);
+    struct drift *d = drift_of(world->hosts[node].node->drifts, SHARD);
+    list_remove(&d->busy);
+    list_push(&d->all->busy, &d->busy);
+    drift_doubt(d, r, replica_status(r)->applied);
+}
+
 static void let_repair(uint32_t node)
 {
     memdisk_limit(world->hosts[node].files, UINT64_MAX);
@@ -127,8 +137,7 @@ START_TEST(a_repair_has_its_turn_while_snapshots_of_other_shards_are_offered_wit
     world_free(world);
     begin(MANY);
     const uint32_t node = some_follower();
-    struct replica *r = world_replica(world, node, SHARD);
-    drift_doubt(drift_of(world->hosts[node].node->drifts, SHARD), r, replica_status(r)->applied);
+    doubt_now(node);
     for (uint64_t end = world->now_ms + 10000; in_doubt(node); pass_ms(world, 1)) {
         ck_assert_uint_lt(world->now_ms, end);
         for (uint32_t shard = SHARD + 1; shard <= MANY; shard++) {
@@ -572,6 +581,59 @@ START_TEST(a_doubt_ends_only_when_its_end_is_on_the_disk)
 }
 END_TEST
 
+/* Both are of one index, so the files have one name: the fetched one must neither replace nor remove it. */
+START_TEST(a_repair_waits_for_a_snapshot_of_its_own_replica_and_leaves_that_alone)
+{
+    uint32_t node = some_follower();
+    struct host *h = &world->hosts[node];
+    const struct snapshots *s = h->node->snapshots;
+    for (uint32_t i = 1; i <= 3; i++) {
+        world->hosts[i].node->config.drift_check_ms = 0; /* no more entries */
+    }
+    pass_ms(world, 2 * CHECK_MS);
+    node_snapshot_now(h->node, SHARD);
+    for (uint64_t end = world->now_ms + FOUND_MS; s->takes == NULL || s->takes->state != TAKE_MARKING;) {
+        step_before(end);
+    }
+    size_t files = world_disk_usage(h->files).files;
+    h->disk_ms = world->now_ms + REPAIR_MS;
+    doubt_now(node);
+    await_fetch(node, FETCH_WHOLE);
+    pass_ms(world, 500);
+    ck_assert_int_eq(fetch_at(node)->state, FETCH_WHOLE);
+    h->disk_ms = world->now_ms;
+    await_fetch(node, FETCH_UNDOING);
+    ck_assert_uint_eq(fetch_at(node)->id.index, s->marked[SHARD].id.index);
+    await_fetch(node, FETCH_IDLE);
+    ck_assert_uint_eq(world_disk_usage(h->files).files, files);
+    expect_repair(node);
+}
+END_TEST
+
+/* The hash is of a view of the state that is to be replaced. */
+START_TEST(a_repair_waits_for_a_hash_of_its_own_replica)
+{
+    uint32_t node = some_follower();
+    struct snapshots *s = world->hosts[node].node->snapshots;
+    struct jobs *usual = s->jobs;
+    struct memjobs *held = memjobs_new();
+    await_check(node);
+    pass_ms(world, CHECK_MS / 2);
+    s->jobs = memjobs_jobs(held);
+    await_check(node);
+    s->jobs = usual;
+    ck_assert_uint_eq(memjobs_pending(held), 1);
+    doubt_now(node);
+    await_fetch(node, FETCH_WHOLE);
+    pass_ms(world, 500);
+    ck_assert_int_eq(fetch_at(node)->state, FETCH_WHOLE);
+    ck_assert(memjobs_step(held));
+    memjobs_free(held);
+    expect_repair(node);
+    ck_assert_uint_eq(stats_at(node)->installed, 1);
+}
+END_TEST
+
 /* Its jobs end only when its replicas are gone. */
 static void close_now(uint32_t node)
 {
@@ -668,6 +730,8 @@ Suite *drift_suite(void)
     tcase_add_test(t, pieces_that_nobody_waits_for_do_not_get_into_the_file);
     tcase_add_test(t, a_state_is_rebuilt_at_the_first_attempt_however_much_is_written_meanwhile);
     tcase_add_test(t, a_doubt_ends_only_when_its_end_is_on_the_disk);
+    tcase_add_test(t, a_repair_waits_for_a_snapshot_of_its_own_replica_and_leaves_that_alone);
+    tcase_add_test(t, a_repair_waits_for_a_hash_of_its_own_replica);
     tcase_add_loop_test(t, a_node_that_is_closed_while_it_rebuilds_keeps_no_file_and_begins_anew, 0,
                         sizeof with_job / sizeof with_job[0]);
     tcase_add_loop_test(t, a_node_can_be_closed_while_its_state_is_hashed, 0, 2);
