@@ -259,6 +259,9 @@ dkv_err copy_take(struct copy *c, const struct reply *reply, uint64_t now_ms)
     if (c->damaged) {
         return copy_lose(c, DKV_CORRUPT, slice_str("its snapshot is damaged"), now_ms);
     }
+    if (reply->err == DKV_NOT_FOUND && c->reader != NULL) {
+        c->moved_ms = now_ms; /* it has a newer one: the time since the last piece was the caller's */
+    }
     if (reply->err != DKV_OK) {
         return copy_lose(c, reply->err, reply->detail, now_ms);
     }

@@ -376,15 +376,34 @@ START_TEST(patience_begins_anew_with_each_piece_but_parts_are_not_begun_for_ever
     struct copy *copy = copy_of_one(from, KEYS, w);
     struct reply piece = {.id = 1, .index = KEYS, .count = 100, .value = slice_str("x")};
     struct request q;
+    dkv_err failure = _i == 0 ? DKV_NOT_FOUND : DKV_UNAVAILABLE;
     dkv_err err = DKV_MORE;
     for (uint64_t now = 0; err == DKV_MORE; now += PATIENCE) {
         ck_assert_uint_lt(copy_losses(copy), 100);
         ck_assert_int_eq(copy_take(copy, &piece, now), DKV_MORE);
         ck_assert_uint_eq(copy_ask(copy, &q), 0);
-        err = copy_take(copy, &(struct reply){.err = DKV_NOT_FOUND}, now + PATIENCE - 1);
+        err = copy_take(copy, &(struct reply){.err = failure}, now + PATIENCE - 1);
     }
-    ck_assert_int_eq(err, DKV_NOT_FOUND);
+    ck_assert_int_eq(err, failure);
     ck_assert_uint_gt(copy_losses(copy), 3);
+    copy_free(copy);
+    archive_writer_free(w);
+}
+END_TEST
+
+START_TEST(the_only_node_is_asked_for_its_new_file_when_the_old_one_went_during_a_pause)
+{
+    struct copy_source from = {.cluster = CLUSTER, .shard = 1, .patience_ms = PATIENCE};
+    struct archive_writer *w = archive_writer_new(CLUSTER, 1, 1);
+    struct copy *copy = copy_of_one(from, KEYS, w);
+    struct reply piece = {.id = 1, .index = KEYS, .count = 100, .value = slice_str("x")};
+    struct reply gone = {.err = DKV_NOT_FOUND};
+    struct request q;
+    ck_assert_int_eq(copy_take(copy, &piece, 0), DKV_MORE);
+    ck_assert_int_eq(copy_take(copy, &gone, 10 * PATIENCE), DKV_MORE);
+    (void)copy_ask(copy, &q);
+    ck_assert(q.file == 0 && q.offset == 0);
+    ck_assert_int_eq(copy_take(copy, &gone, 11 * PATIENCE), DKV_NOT_FOUND);
     copy_free(copy);
     archive_writer_free(w);
 }
@@ -443,7 +462,8 @@ Suite *copy_suite(void)
     tcase_add_test(t, the_leader_is_asked_last_but_before_those_that_failed_before);
     tcase_add_test(t, when_no_node_can_give_it_the_last_reason_is_told);
     tcase_add_test(t, a_whole_snapshot_that_is_not_the_one_asked_for_is_refused);
-    tcase_add_test(t, patience_begins_anew_with_each_piece_but_parts_are_not_begun_for_ever);
+    tcase_add_loop_test(t, patience_begins_anew_with_each_piece_but_parts_are_not_begun_for_ever, 0, 2);
+    tcase_add_test(t, the_only_node_is_asked_for_its_new_file_when_the_old_one_went_during_a_pause);
     tcase_add_loop_test(t, a_piece_that_is_empty_or_does_not_fit_the_file_is_refused, 0, 3);
     tcase_add_test(t, without_an_index_there_is_no_copy);
     suite_add_tcase(s, t);
