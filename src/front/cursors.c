@@ -1,5 +1,6 @@
 /* cursors.c - see cursors.h. A number is [count][which scan]; the count begins with the time and rises by one
- * with each place, so that a later start begins above what an earlier one reached. */
+ * with each place, so that a later start begins above what an earlier one reached. The counts of two nodes
+ * begin years apart. */
 #include "front/cursors.h"
 
 #include "base/limits.h"
@@ -48,7 +49,7 @@ bool cursors_find(struct cursors *c, uint64_t number, struct slice *place)
     return scan != NULL;
 }
 
-static bool cursors_begin(struct cursors *c, uint64_t now_ms)
+static bool cursors_begin(struct cursors *c, uint32_t node, uint64_t now_ms)
 {
     if (c->scans != NULL) {
         return true;
@@ -61,14 +62,14 @@ static bool cursors_begin(struct cursors *c, uint64_t now_ms)
     for (uint32_t i = 0; i < CURSORS_MAX; i++) {
         list_push(&c->moved, &c->scans[i].link);
     }
-    c->last = now_ms;
+    c->last = now_ms + node * (CURSOR_COUNT / NODES_MAX);
     return true;
 }
 
-uint64_t cursors_move(struct cursors *c, uint64_t number, struct slice place, uint64_t now_ms)
+uint64_t cursors_move(struct cursors *c, uint64_t number, struct slice place, uint32_t node, uint64_t now_ms)
 {
     unsigned at = 0;
-    if (!cursors_begin(c, now_ms)) {
+    if (!cursors_begin(c, node, now_ms)) {
         return 0;
     }
     struct cursor *scan = cursors_look(c, number, &at);

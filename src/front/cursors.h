@@ -3,7 +3,7 @@
  * A client of Redis is told by a number where its SCAN goes on; here that place is a key. So the node
  * remembers the places of the CURSORS_MAX scans that moved last: the newest one of each and the one before,
  * for a client that did not hear its last answer and asks again. Numbers stay below 2^53, because some
- * clients keep them as floats, and are not used again by a later start of the node.
+ * clients keep them as floats, and are not used again by a later start of the node, nor by another node.
  *
  * Rejected: an order by hash, which would need a second index of all keys; a number made of the key's first
  * bytes, which many keys share. */
@@ -28,8 +28,8 @@ void cursors_fini(struct cursors *c); /* leaves none */
 bool cursors_find(struct cursors *c, uint64_t number, struct slice *place);
 
 /* The scan that was asked with number (0: it began) goes on at place: the number for that; 0: no memory.
- * now_ms tells the starts of a node apart. */
-uint64_t cursors_move(struct cursors *c, uint64_t number, struct slice place, uint64_t now_ms);
+ * node, the id of this one, and now_ms tell nodes and their starts apart. */
+uint64_t cursors_move(struct cursors *c, uint64_t number, struct slice place, uint32_t node, uint64_t now_ms);
 
 /* It is at its end: its place is the first to be given away. */
 void cursors_end(struct cursors *c, uint64_t number);

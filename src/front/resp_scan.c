@@ -160,7 +160,8 @@ enum told resp_scan_tell(struct resp_ask *a, const struct reply *reply, const st
         return TOLD;
     }
     if (found.next.len > 0) {
-        cursor = cursors_move(&d->resp.cursors, a->number, found.next, resp_now_ms(d));
+        uint32_t self = node_self(router_node(d->router));
+        cursor = cursors_move(&d->resp.cursors, a->number, found.next, self, resp_now_ms(d));
     } else {
         cursors_end(&d->resp.cursors, a->number);
     }
