@@ -672,6 +672,7 @@ uint64_t client_core_tick(struct client_core *core, uint64_t now_ms)
 {
     struct link *item;
     struct link refused;
+    uint64_t pulse_ms = patience_excuse(core, now_ms);
     list_detach(&core->refused, &refused); /* new ones wait for the next tick */
     while (!core->stopped && (item = refused.next) != &refused) {
         struct client_call *call = client_of_queue(item);
@@ -692,7 +693,7 @@ uint64_t client_core_tick(struct client_core *core, uint64_t now_ms)
     client_dial(core, now_ms);
     uint64_t ready_ms = client_send(core, now_ms);
     ready_ms = deadline_earlier(ready_ms, pool_hedge(core, now_ms));
-    return client_wake(core, ready_ms, now_ms);
+    return client_wake(core, deadline_earlier(ready_ms, pulse_ms), now_ms);
 }
 
 void client_core_output(struct client_core *core, unsigned conn_no, struct client_output *out)
@@ -751,6 +752,7 @@ dkv_err client_core_init(struct client_core *core, const struct client_config *c
                                  .learn = config->learn,
                                  .listed = config->endpoint_count,
                                  .direct = config->direct,
+                                 .excuses_pauses = config->excuses_pauses,
                                  .rng = {.state = seed->jitter}};
     numbering_init(&core->identity, seed->identity);
     list_init(&core->refused);

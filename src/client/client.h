@@ -23,6 +23,10 @@
  * one: its reads move, and its writes where they may be repeated. The only one is dialed anew when a call has
  * ended so. That time does not count while a long request is still arriving there.
  *
+ * Answers that have come count before deadlines. A client that excuses pauses also gives calls and endpoints
+ * back the time in which its loop was not run, if that was over CLIENT_PAUSE_MS: after Ctrl-Z, or while
+ * output waited for its reader. Only the life of a write in doubt goes on meanwhile.
+ *
  * A watch with a cursor is a poll: its node may wait for events for two thirds of that patience, which leaves
  * the last third for the way there and back. It ends after three times the patience, as nothing is lost by
  * asking again; only while answers are coming in it has all of its timeout. A watch for which a node has no
@@ -47,6 +51,9 @@
 /* What a caller is told of a key or value that no node could take. */
 #define CLIENT_TOO_LARGE "a key has up to 4 KiB, a value up to 1 MiB"
 
+/* While calls are under way, the loop of a client that excuses pauses turns twice in this time. */
+#define CLIENT_PAUSE_MS 500u
+
 struct client;      /* opaque */
 struct client_call; /* below */
 
@@ -57,6 +64,7 @@ struct client_config {
     size_t first;        /* which endpoint to prefer; modulo their number */
     bool learn;          /* take the other endpoints from what nodes say in their greetings */
     bool direct;         /* connect also to the nodes that lead, and send them what is theirs */
+    bool excuses_pauses; /* time in which its own loop stands still counts for no timeout */
 };
 
 typedef void (*client_cb)(struct client_call *call);

@@ -69,7 +69,7 @@ struct client_conn {
     bool hangup; /* for output */
     size_t endpoint;
     uint64_t heard_ms; /* last sign of life, or when one was first expected */
-    uint64_t fed_ms;   /* when more of the oldest request had arrived, but not all */
+    uint64_t fed_ms;   /* when more of the oldest request had arrived, but not all; later by a pause */
     struct link inflight;
     struct buf out;     /* not yet taken by the transport */
     uint64_t taken;     /* bytes that were, over this and all connections before it in this place, */
@@ -95,6 +95,8 @@ struct client_core {
     uint64_t patience_ms;
     bool learn;
     bool direct;
+    bool excuses_pauses;
+    uint64_t ticked_ms;
     bool stopped; /* canceled: answers are no longer delivered */
     bool cluster_known;
     uint64_t cluster;                  /* id told by the first HELLO */
@@ -176,6 +178,10 @@ void client_core_output(struct client_core *core, unsigned conn, struct client_o
 
 /* How long a connection may be silent, of a client with that timeout. */
 uint64_t patience_of(uint64_t timeout_ms);
+
+/* At the beginning of a tick: if the last one was before a pause that is excused, calls and connections have
+ * the time left that they had then. Returns when to tick again at the latest, to tell the next pause. */
+uint64_t patience_excuse(struct client_core *core, uint64_t now_ms);
 
 /* When a call ends, as things stand: at its timeout; a write in doubt when its shard may forget it; a poll
  * when it could have tried CLIENT_TRIES nodes, unless an answer is coming in. */

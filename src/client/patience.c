@@ -3,7 +3,8 @@
  *
  * A connection is silent since it was last heard, or since something was first expected of it. Nothing can be
  * expected while the oldest request is still on its way, so the patience begins anew with each part of it
- * that arrives. Later requests do not count: the machine of a frozen node takes them, too. */
+ * that arrives. Later requests do not count: the machine of a frozen node takes them, too. Nor is a node to
+ * blame for the time in which the client stood still. */
 #include "client/client_internal.h"
 
 #include "base/deadline.h"
@@ -108,4 +109,26 @@ const char *patience_why_late(const struct client_conn *conn, const struct clien
     }
     bool is_coming_in = conn->in.len > 0 && conn->heard_ms > call->sent_ms;
     return is_coming_in ? "time was up while an answer was coming in" : "no answer in time";
+}
+
+/* ---- pauses ------------------------------------------------------------------------------------------- */
+
+uint64_t patience_excuse(struct client_core *core, uint64_t now_ms)
+{
+    uint64_t pause_ms = now_ms - core->ticked_ms;
+    core->ticked_ms = now_ms;
+    if (!core->excuses_pauses || list_empty(&core->order)) {
+        return UINT64_MAX;
+    }
+    if (pause_ms > CLIENT_PAUSE_MS) {
+        for (struct link *item = core->order.next; item != &core->order; item = item->next) {
+            struct client_call *call = CONTAINER(item, struct client_call, order);
+            call->begun_ms = deadline_earlier(call->begun_ms + pause_ms, now_ms);
+            call->deadline_ms = 0; /* so this tick works it out anew */
+        }
+        for (struct client_conn *conn = core->conns; conn < core->conns + core->conn_count; conn++) {
+            conn->fed_ms = deadline_earlier(patience_begin_ms(conn) + pause_ms, now_ms);
+        }
+    }
+    return now_ms + CLIENT_PAUSE_MS / 2;
 }

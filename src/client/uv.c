@@ -77,7 +77,7 @@ static void client_arm(struct client *c, uint64_t wake_ms, uint64_t now_ms)
 }
 
 /* A connection that was closed while nobody ran the loop must not take a write: its outcome would be unknown,
- * though no node ever saw it. */
+ * though no node ever saw it. And an answer that came meanwhile counts before its deadline. */
 static void client_catch_up(struct client *c)
 {
     c->was_away = false;
@@ -91,7 +91,7 @@ static void client_catch_up(struct client *c)
 static void client_on_turn(uv_idle_t *turn)
 {
     struct client *c = turn->data;
-    if (c->was_away) {
+    if (c->was_away || client_now_ms() >= c->armed_ms) {
         client_catch_up(c);
     }
     while (uv_is_active((uv_handle_t *)turn)) { /* what happens meanwhile begins it anew */

@@ -186,9 +186,15 @@ static bool socket_read(struct client_socket *s)
     return false;
 }
 
+/* No more than has come by now, or a peer that floods would keep every deadline from being looked at. */
 void socket_catch_up(struct client_socket *s)
 {
-    while (s->connected && socket_read(s)) {
+    int waiting = 0;
+    if (s->connected && ioctl(s->fd, FIONREAD, &waiting) < 0) {
+        waiting = 0;
+    }
+    size_t reads = (size_t)waiting / CLIENT_READ_BYTES + 2; /* the rest of it, and the end */
+    while (s->connected && reads-- > 0 && socket_read(s)) {
     }
 }
 

@@ -118,6 +118,7 @@ static int get_one(struct ctl *ctl, struct get *g, struct slice key)
 {
     struct request req = {.op = OP_GET, .key = key, .consistency = ctl->consistency};
     struct reply rep;
+    session_renew(ctl); /* --timeout is for a key */
     dkv_err err = session_call(ctl, &req, &rep);
     if (err == DKV_NOT_FOUND) {
         return data_print_missing(ctl, key, g->several);
@@ -205,6 +206,7 @@ int cmd_exists(struct ctl *ctl, int argc, char **argv)
         struct request req = {
             .op = OP_GET, .key = slice_str(argv[i]), .keys_only = true, .consistency = ctl->consistency};
         struct reply rep;
+        session_renew(ctl); /* --timeout is for a key */
         dkv_err err = session_call(ctl, &req, &rep);
         if (err != DKV_OK && err != DKV_NOT_FOUND) {
             return out_failed("exists", &rep);

@@ -108,7 +108,8 @@ static struct session *session_new(const struct ctl *ctl)
                                          .endpoint_count = ctl->endpoint_count,
                                          .timeout_ms = ctl->timeout_ms,
                                          .learn = true,
-                                         .direct = true};
+                                         .direct = true,
+                                         .excuses_pauses = true};
     s->client = client_uv_new(&s->loop, &config);
     return s;
 }
@@ -349,7 +350,10 @@ static void session_wait(struct session *s)
     }
     s->asked = true;
     while (!s->done) {
+        uint64_t from_us = session_now_us();
         uv_run(&s->loop, UV_RUN_ONCE);
+        uint64_t turn_us = session_now_us() - from_us;
+        s->deadline_us += turn_us / 1000 > CLIENT_PAUSE_MS ? turn_us : 0; /* excused, as for the call */
     }
     uv_timer_stop(&s->silence);
 }

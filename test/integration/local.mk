@@ -63,6 +63,7 @@ integration_tests = \
 	test/integration/one-link.sh \
 	test/integration/one-node.sh \
 	test/integration/only-replicas.sh \
+	test/integration/paused-client.sh \
 	test/integration/paused-leader.sh \
 	test/integration/put-get-delete.sh \
 	test/integration/recover-apply.sh \

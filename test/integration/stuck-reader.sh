@@ -17,11 +17,6 @@ unread() { # ARGS... of dkvctl, whose messages nobody reads
     OTHERS+=("$!")
 }
 
-waits_for_reader() { # PID of a child: it sleeps in a system call on standard output or error
-    local fd
-    read -r _ fd _ 2>/dev/null <"/proc/$1/syscall" && [[ $fd == 0x[12] ]]
-}
-
 printf 'imported\tx\n' >&8
 unread import --format tsv -
 wait_until 20 "a line to be stored" quiet ctl exists imported

@@ -198,6 +198,11 @@ process_hears_ctrl_c() { # PID
     (((0x$(awk '$1 == "SigBlk:" { print $2 }' "/proc/$1/status") & 0x14002) == 0x4002))
 }
 
+waits_for_reader() { # PID of a child: it sleeps in a system call on standard output or error
+    local fd
+    read -r _ fd _ 2>/dev/null <"/proc/$1/syscall" && [[ $fd == 0x[12] ]]
+}
+
 ends_at_sigterm() { # PID WHAT [EXIT-CODES], as 143|6; else it is to end by the signal
     local code=0
     kill "$1"

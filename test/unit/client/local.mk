@@ -11,6 +11,7 @@ test_client_SOURCES = \
 	test/unit/client/test_dkv.c \
 	test/unit/client/test_lookup.c \
 	test/unit/client/test_once.c \
+	test/unit/client/test_pause.c \
 	test/unit/client/test_route.c \
 	test/unit/client/test_uv.c
 test_client_LDADD = libclient.a libtopo.a libproto.a libbase.a $(CHECK_LIBS) $(UV_LIBS) $(MSGPACK_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) -lpthread

@@ -13,6 +13,7 @@ int main(void)
     srunner_add_suite(runner, dkv_threads_suite());
     srunner_add_suite(runner, lookup_suite());
     srunner_add_suite(runner, once_suite());
+    srunner_add_suite(runner, pause_suite());
     srunner_add_suite(runner, uv_suite());
     srunner_set_fork_status(runner, CK_FORK); /* whatever CK_FORK says: lookups are left hanging */
     srunner_run_all(runner, CK_ENV);

@@ -12,6 +12,7 @@ Suite *dkv_suite(void);
 Suite *dkv_threads_suite(void);
 Suite *lookup_suite(void);
 Suite *once_suite(void);
+Suite *pause_suite(void);
 Suite *uv_suite(void);
 
 #endif

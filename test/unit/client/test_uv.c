@@ -9,6 +9,7 @@
 
 #include <arpa/inet.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -21,6 +22,7 @@ enum server_mood {
     SERVER_RUBBISH,       /* answers what is no dkv protocol */
     SERVER_SILENT,        /* accepts and says nothing */
     SERVER_CLOSES,        /* greets, then closes in the middle of the answer */
+    SERVER_FLOODS,        /* greets, then sends answers to nothing, faster than they are read */
     SERVER_NEVER_ACCEPTS, /* there is no server: the port is closed */
 };
 
@@ -29,7 +31,8 @@ struct server {
     int listener;
     uint16_t port;
     pthread_t thread;
-    unsigned requests; /* without HELLOs; read after the join */
+    pthread_mutex_t gate; /* who holds it holds back answers, but for the greeting */
+    unsigned requests;    /* without HELLOs; read after the join */
 };
 
 static void server_answer(struct server *s, int fd, uint32_t id, const struct request *req)
@@ -43,6 +46,8 @@ static void server_answer(struct server *s, int fd, uint32_t id, const struct re
         pack_put_str(&body, "node");
         pack_put_str(&body, "n1");
     } else {
+        pthread_mutex_lock(&s->gate);
+        pthread_mutex_unlock(&s->gate);
         s->requests++;
         buf_put(&body, req->key); /* a get brings the key back */
     }
@@ -55,6 +60,17 @@ static void server_answer(struct server *s, int fd, uint32_t id, const struct re
         shutdown(fd, SHUT_RDWR);
     }
     buf_fini(&body);
+    buf_fini(&out);
+}
+
+static void server_flood(int fd)
+{
+    struct buf out = {0};
+    while (out.len < (1u << 20)) {
+        native_put_reply(&out, 99, &(struct reply){0});
+    }
+    while (send(fd, out.data, out.len, MSG_NOSIGNAL) > 0) {
+    }
     buf_fini(&out);
 }
 
@@ -71,7 +87,11 @@ static void server_serve_honestly(struct server *s, int fd)
             uint32_t id = 0;
             struct request req;
             ck_assert_int_eq(native_parse_request(slice_of(in.data, len), &id, &req, NULL), DKV_OK);
-            server_answer(s, fd, id, &req);
+            if (s->mood == SERVER_FLOODS && req.op != OP_HELLO) {
+                server_flood(fd);
+            } else {
+                server_answer(s, fd, id, &req);
+            }
             buf_consume(&in, len);
             scan = (struct pack_scan){0};
         }
@@ -88,7 +108,7 @@ static void *server_run(void *arg)
         if (s->mood == SERVER_RUBBISH) {
             ck_assert_int_gt(send(fd, "-ERR unknown command\r\n", 22, MSG_NOSIGNAL), 0);
         }
-        if (s->mood == SERVER_HONEST || s->mood == SERVER_CLOSES) {
+        if (s->mood == SERVER_HONEST || s->mood == SERVER_CLOSES || s->mood == SERVER_FLOODS) {
             server_serve_honestly(s, fd);
         } else {
             while (read(fd, ignored, sizeof ignored) > 0) {
@@ -104,6 +124,7 @@ static void server_start(struct server *s, enum server_mood mood)
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof at;
     *s = (struct server){.mood = mood, .listener = socket(AF_INET, SOCK_STREAM, 0)};
+    pthread_mutex_init(&s->gate, NULL);
     ck_assert_int_eq(bind(s->listener, (struct sockaddr *)&at, sizeof at), 0);
     ck_assert_int_eq(getsockname(s->listener, (struct sockaddr *)&at, &len), 0);
     s->port = ntohs(at.sin_port);
@@ -138,6 +159,7 @@ static const struct mood_case {
     {SERVER_SILENT, true, DKV_OK, DKV_OK},
     {SERVER_CLOSES, false, DKV_UNKNOWN, DKV_UNAVAILABLE},
     {SERVER_CLOSES, true, DKV_UNKNOWN, DKV_OK},
+    {SERVER_FLOODS, false, DKV_UNKNOWN, DKV_UNAVAILABLE},
 };
 
 static dkv_err mood_call(const struct server *servers, size_t n, enum op op)
@@ -225,6 +247,36 @@ START_TEST(a_call_is_begun_wherever_the_loop_is_in_its_turn)
     uv_run(&loop, UV_RUN_DEFAULT); /* it ends when the client was closed, by the answer */
     ck_assert_int_eq(l.call.reply.err, DKV_UNAVAILABLE);
     ck_assert_int_eq(uv_loop_close(&loop), 0);
+}
+END_TEST
+
+/* The process stands still from the request until long after its answer has come. */
+START_TEST(an_answer_that_has_come_counts_before_its_deadline)
+{
+    uv_loop_t loop;
+    struct server server;
+    server_start(&server, SERVER_HONEST);
+    struct address at = {.host = "127.0.0.1", .port = server.port};
+    const struct client_config config = {.endpoints = &at, .endpoint_count = 1, .timeout_ms = 20000};
+    struct late l = {.call = {.request = {.op = OP_PUT, .key = slice_str("key")}, .cb = late_on_answer}};
+    ck_assert_int_eq(uv_loop_init(&loop), 0);
+    l.client = client_uv_new(&loop, &config);
+    pthread_mutex_lock(&server.gate);
+    client_call(l.client, &l.call);
+    while (!l.call.sent) {
+        uv_run(&loop, UV_RUN_NOWAIT);
+    }
+    pthread_mutex_unlock(&server.gate);
+    ck_assert_int_eq(poll(&(struct pollfd){.fd = uv_backend_fd(&loop), .events = POLLIN}, 1, 20000), 1);
+    l.call.request.timeout_ms = 1;
+    l.call.begun_ms = 0;
+    l.call.deadline_ms = 1;
+    l.client->armed_ms = 0;
+    client_touch(l.client); /* as the timer does */
+    uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert_int_eq(l.call.reply.err, DKV_OK);
+    ck_assert_int_eq(uv_loop_close(&loop), 0);
+    server_stop(&server);
 }
 END_TEST
 
@@ -317,6 +369,7 @@ Suite *uv_suite(void)
     tcase_add_test(t, an_unresolvable_name_is_unavailable);
     tcase_add_test(t, a_slow_name_server_only_delays_a_call);
     tcase_add_loop_test(t, a_call_is_begun_wherever_the_loop_is_in_its_turn, 0, 2);
+    tcase_add_test(t, an_answer_that_has_come_counts_before_its_deadline);
     tcase_add_test(t, without_memory_a_client_is_not_made);
     tcase_add_loop_test(t, an_answer_that_cannot_be_kept_does_not_deny_a_write, 0,
                         sizeof unkept / sizeof unkept[0]);
