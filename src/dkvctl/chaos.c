@@ -46,7 +46,8 @@ struct course {
     uv_loop_t loop;
     uv_timer_t turn;
     uv_poll_t commands; /* told: stdin */
-    bool told_all;      /* it has ended */
+    bool told_all;      /* it has ended, */
+    bool is_cut_off;    /* and did not say so */
     size_t next;        /* fault of the schedule */
     bool hurting;       /* the one before it is not healed */
     bool ended;         /* the load */
@@ -171,6 +172,7 @@ static void course_on_commands(uv_poll_t *handle, int status, int events)
         course_take_line(o, line);
     }
     if (status < 0 || err != DKV_MORE || in->failed) {
+        o->is_cut_off = !o->told_all;
         o->told_all = true;
         uv_poll_stop(handle);
     }
@@ -544,5 +546,12 @@ int chaos_run(struct chaos *c)
     }
     c->untidy = !chaos_nodes_end(&c->nodes);
     chaos_judge(c, path);
-    return chaos_conclude(c);
+    int code = chaos_conclude(c);
+    if (code == 0 && o.is_cut_off && !c->interrupted) {
+        (void)out_flush(); /* out_finish() learns of a failure again */
+        out_error(
+            "chaos: standard input ended, or had too long a line, before \"end\": faults may be missing");
+        return 1;
+    }
+    return code;
 }

@@ -59,6 +59,16 @@ static bool chaos_make_dir(struct chaos *c)
     return false;
 }
 
+static bool chaos_can_make(uint64_t nodes)
+{
+    return nodes >= 3 && nodes <= CHAOS_NODES_MAX;
+}
+
+static bool chaos_can_repeat(const struct chaos *c, uint32_t kinds)
+{
+    return strcmp(c->faults, "none") == 0 || (kinds != 0 && chaos_can_make(c->nodes.local.nodes));
+}
+
 /* What replay needs to do the same again, on a cluster of its own: there "all" may be more faults. */
 static bool chaos_note_flags(const struct chaos *c, uint32_t kinds)
 {
@@ -132,7 +142,7 @@ static int chaos_begin(struct chaos *c, uint32_t kinds)
     chaos_say(c, "seed %" PRIu64 ", in %s", c->seed, c->dir);
     dkv_err err = chaos_find_cluster(c, &why);
     err = err == DKV_OK ? chaos_make_schedule(c, kinds) : err;
-    err = err == DKV_OK && !chaos_note_flags(c, kinds) ? DKV_IO : err;
+    err = err == DKV_OK && chaos_can_repeat(c, kinds) && !chaos_note_flags(c, kinds) ? DKV_IO : err;
     if (err != DKV_OK) {
         out_error("chaos: %s%s%s", err_text(err), why.len > 0 ? ": " : "", buf_text(&why));
         (void)rmdir(c->dir); /* if it is empty, it would only be in the way of the next run of this seed */
@@ -143,12 +153,15 @@ static int chaos_begin(struct chaos *c, uint32_t kinds)
     if (code == 0 && c->nodes.own) {
         chaos_remove_nodes(c);
     } else if (code == CTL_EXIT_CHECK) {
-        struct buf out_dir = {0};
-        words_quote(c->out_dir, &out_dir);
+        struct buf again = {0};
+        if (chaos_can_repeat(c, kinds)) {
+            buf_put_text(&again, "; once more: dkvctl chaos replay --out ");
+            words_quote(c->out_dir, &again);
+            buf_printf(&again, " %s", strrchr(c->dir, '/') + 1);
+        }
         (void)out_flush(); /* both may go into one log; out_finish() learns of a failure again */
-        out_note(c->ctl, "all that is left of it is in %s; once more: dkvctl chaos replay --out %s %s",
-                 c->dir, buf_text(&out_dir), strrchr(c->dir, '/') + 1);
-        buf_fini(&out_dir);
+        out_note(c->ctl, "all that is left of it is in %s%s", c->dir, buf_text(&again));
+        buf_fini(&again);
     }
     return code;
 }
@@ -182,7 +195,7 @@ static int chaos_check(const struct chaos *c, uint32_t *kinds)
     if (c->value_bytes > TRACE_VALUE_BYTES_MAX) {
         return ctl_usage_error(ctl, "--value-size is %uK at most", TRACE_VALUE_BYTES_MAX >> 10);
     }
-    if (c->nodes_wanted < 3 || c->nodes_wanted > CHAOS_NODES_MAX) {
+    if (!chaos_can_make(c->nodes_wanted)) {
         return ctl_usage_error(ctl, "--nodes is 3 to %u", CHAOS_NODES_MAX);
     }
     bool hurts = !c->told && strcmp(c->faults, "none") != 0;
@@ -345,7 +358,7 @@ static int chaos_parse_noted(struct chaos *c, const char *seed, struct words *wo
     buf_fini(&text);
     buf_fini(&why);
     if (err != DKV_OK) {
-        out_error("chaos replay: there is no run of that seed in %s", c->out_dir);
+        out_error("chaos replay: no run of that seed in %s can be repeated", c->out_dir);
         return CTL_EXIT_MISSING;
     }
     const char *out_dir = c->out_dir;

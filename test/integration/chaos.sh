@@ -142,6 +142,14 @@ say "one that is to compare them, and does not, is bad"
 uncompared=$! # it waits beside what follows
 OTHERS+=("$uncompared")
 
+say "a script of faults that ends without saying so has proved nothing"
+echo 'pause nobody' | "$BIN/dkvctl" -e "$ENDPOINTS" chaos run --faults - --seed 13 --out "$DIR/out" >"$DIR/cut" 2>&1 &
+cut_off=$!
+OTHERS+=("$cut_off")
+
+say "nor can the faults of one be repeated"
+expect 3 chaos replay 12
+
 say "flags that make no sense"
 expect 2 chaos run --faults kill,flood
 [[ $ERR == *'the faults are kill, '* ]] || fail "$ERR"
@@ -223,3 +231,7 @@ expect 9 "$BIN/dkvctl" check "$DIR/tampered.jsonl"
 code=0
 wait "$uncompared" || code=$?
 [[ $code == 9 && $(<"$DIR/waiting") == *'BAD: replicas were not compared in time'* ]] || fail "$(<"$DIR/waiting")"
+
+code=0
+wait "$cut_off" || code=$?
+[[ $code == 1 && $(<"$DIR/cut") == *'faults may be missing'* ]] || fail "it left with $code: $(<"$DIR/cut")"
