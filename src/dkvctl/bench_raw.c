@@ -137,8 +137,8 @@ static void raw_flush(struct raw_conn *c)
     }
     c->sent += n > 0 ? (size_t)n : 0;
     bool is_behind = c->sent < c->out.len;
-    if (!is_behind) {
-        buf_reset(&c->out);
+    if (c->sent >= c->out.len / 2) { /* with a long pipeline it never has taken all */
+        buf_consume(&c->out, c->sent);
         c->sent = 0;
     }
     if (is_behind != c->is_behind) {

@@ -4,6 +4,7 @@
 #include "dkvctl/bench_wire.h"
 #include "dkvctl/ctl.h"
 #include "dkvctl/output.h"
+#include "dkvctl/session.h"
 
 #define BENCH_SECONDS_MAX 86400u
 #define BENCH_RATE_MAX    10000000u
@@ -68,7 +69,10 @@ static int bench_check_protocol(struct bench *b)
 static int bench_check_load(struct bench *b, const struct bench_flags *f)
 {
     struct ctl *ctl = b->ctl;
-    b->load = f->mix == NULL ? f->op : f->mix;
+    if (f->op != NULL && f->mix != NULL) {
+        return ctl_usage_error(ctl, "--op and --mix exclude each other");
+    }
+    b->load = f->mix != NULL ? f->mix : f->op != NULL ? f->op : "put";
     const struct mix *mix = mix_find(b->load);
     if (mix == NULL || bench_is_op(b->load) != (f->mix == NULL)) {
         return ctl_usage_error(ctl,
@@ -94,9 +98,8 @@ static int bench_parse(struct bench *b, struct arg_input *in, struct bench_flags
         {.name = "op",
          .kind = ARG_TEXT,
          .value = "put|get|mixed",
-         .preset = "put",
          .text = &f->op,
-         .help = "what is asked for"},
+         .help = "what is asked for [put]"},
         {.name = "mix",
          .kind = ARG_TEXT,
          .value = "a|b|c|d|f",
@@ -159,6 +162,7 @@ int cmd_bench(struct ctl *ctl, int argc, char **argv)
     struct arg_input in = {.argc = argc, .argv = argv};
     struct bench_flags flags = {0};
     b->ctl = ctl;
+    b->rng.state = session_now_us(); /* or gets would find just what the last run has put */
     int code = bench_parse(b, &in, &flags);
     code = code == CTL_GO ? ctl_count_operands(ctl, &in, 0, 0) : code;
     code = code == CTL_GO ? bench_check_numbers(b) : code;

@@ -37,6 +37,11 @@ done >"$DIR/values"
 packed=$(gzip <"$DIR/values" | wc -c)
 ((packed >= 50 * 256)) || fail "50 values of 256 bytes can be packed into $packed"
 
+say "no run draws the keys of the one before"
+expect 0 bench --op put --keys 1000000000
+expect 0 bench --op get --keys 1000000000
+(($(field not_found) * 2 > $(field operations))) || fail "gets found what was put among a billion keys: $OUT"
+
 say "every mix, and as fast as answers come"
 for mix in a b c d f; do
     expect 0 bench --mix $mix
@@ -103,7 +108,7 @@ expect 5 bench -e "$(http_of n1)" --protocol resp
 [[ $ERR == *'another protocol'* || $ERR == *'connection closed'* ]] || fail "$ERR"
 expect 5 bench -e "$(client_of n1)" --protocol http
 for flags in '--op all' '--mix e' '--clients 0' '--protocol tcp' '--protocol resp -c session' '--replicas 1' '--seconds 0' \
-    '--protocol http --max-stale 1s'; do
+    '--protocol http --max-stale 1s' '--op get --mix a'; do
     # shellcheck disable=SC2086  # words
     expect 2 ctl bench $flags
 done

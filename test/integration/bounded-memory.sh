@@ -135,3 +135,13 @@ burst() { # KB BYTES
 }
 burst $takes_kb 999000
 burst $burst_kb 1000000
+
+say "dkvctl bench does not keep what it has sent of a pipeline that is never sent all"
+node_start n1
+wait_until 20 "the node" quiet ctl get work
+before=$(commits)
+"$BIN/dkvctl" -e "$ENDPOINTS" -q bench --protocol resp --clients 1 --pipeline 64 --value-size 256K --keys 8 --seconds 600 &
+OTHERS+=("$!")
+wait_until 60 "200 MiB to be written" commits_passed "$((before + 800))"
+peak=$(awk '$1 == "VmHWM:" { print int($2 / 1024) }' "/proc/$!/status")
+((peak < 100)) || fail "$peak MiB for 16 in flight"
