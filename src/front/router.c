@@ -258,13 +258,18 @@ uint32_t router_replica_from(const struct router *r, uint32_t shard, uint32_t fi
 {
     struct node *n = r->config.node;
     const struct map_shard *s = map_shard(node_map(n), shard);
+    uint32_t silent = 0;
     for (uint32_t i = 0; s != NULL && i < s->replica_count; i++) {
         uint32_t node = s->replicas[(first + i) % s->replica_count].node;
-        if (node != node_self(n) && node_is_up(n, node)) {
+        if (node == node_self(n) || !node_is_up(n, node)) {
+            continue;
+        }
+        if (node_is_reachable(n, node)) {
             return node;
         }
+        silent = silent != 0 ? silent : node;
     }
-    return 0;
+    return silent;
 }
 
 uint32_t router_any_replica(const struct router *r, uint32_t shard)

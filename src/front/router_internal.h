@@ -103,7 +103,7 @@ bool router_send(struct router_call *call, uint32_t to, uint64_t deadline_ms, fo
 void router_take_hint(struct router_call *call, const struct reply *reply);
 
 /* Another node that has a replica of the shard and can be reached: the first from that place of the map's
- * list on, round the end. 0: none. */
+ * list on, round the end; a silent one only if all are. 0: none. */
 uint32_t router_replica_from(const struct router *r, uint32_t shard, uint32_t first);
 
 /* The one of them that all calls ask, until it fails one: a node may be frozen, or cut off from its shard,

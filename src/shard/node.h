@@ -277,8 +277,8 @@ void node_hint(struct node *n, uint32_t shard, uint32_t leader);
 /* It is this node, or can be reached and is who it should be: not a new directory that waits to vote. */
 bool node_is_up(const struct node *n, uint32_t node);
 
-/* It is this node, or has a link and is not silent (peer/peers.h). For what people and clients are told, and
- * to compare leaders: elections and requests give a frozen node up sooner, by their own timeouts. */
+/* It is this node, or has a link and is not silent (peer/peers.h). For what people and clients are told, to
+ * compare leaders, and whom not to ask again: elections and requests give a frozen node up sooner. */
 bool node_is_reachable(const struct node *n, uint32_t node);
 
 /* The set (topo/map.h) of the nodes of which that holds, this one among them, and how many they are. */

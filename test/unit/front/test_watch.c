@@ -312,6 +312,25 @@ START_TEST(a_replica_that_lags_is_not_the_only_one_that_is_asked)
 }
 END_TEST
 
+/* Its links stand. Questions without an answer go round the replicas, and would come back to it. */
+START_TEST(a_replica_that_is_known_to_be_silent_is_not_asked_in_its_turn)
+{
+    struct world *w = running(5, 1);
+    struct watcher watcher;
+    uint32_t frozen = map_shard(w->map, 1)->replicas[1].node;
+    watcher_init(&watcher, w, "x", false);
+    ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
+    world_sleep(w, frozen, 600000);
+    pass_ms(w, 6000);
+    ck_assert(node_is_up(w->hosts[5].node, frozen) && !node_is_reachable(w->hosts[5].node, frozen));
+    for (watcher.q.timeout_ms = 3000; watcher.q.timeout_ms < 10000; watcher.q.timeout_ms += 1000) {
+        ck_assert_int_eq(watcher_poll(&watcher, 5), DKV_OK);
+    }
+    watcher_fini(&watcher);
+    world_free(w);
+}
+END_TEST
+
 /* Else the ring would lose what the cursor stands at, though nothing of it is for this watcher. */
 START_TEST(the_cursor_of_short_polls_with_pauses_moves_on_at_a_node_without_a_replica)
 {
@@ -699,6 +718,7 @@ Suite *watch_suite(void)
     tcase_add_test(t, a_cursor_that_makes_no_sense_is_refused);
     tcase_add_test(t, a_watch_goes_on_without_a_leader_and_starts_only_with_one);
     tcase_add_test(t, a_replica_that_lags_is_not_the_only_one_that_is_asked);
+    tcase_add_test(t, a_replica_that_is_known_to_be_silent_is_not_asked_in_its_turn);
     tcase_add_loop_test(t, the_cursor_of_short_polls_with_pauses_moves_on_at_a_node_without_a_replica, 0, 3);
     tcase_add_test(t, a_poll_without_events_is_answered_within_its_time);
     tcase_add_test(t, a_short_poll_does_not_leave_a_replica_that_answers_for_one_that_is_frozen);
