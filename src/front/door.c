@@ -13,6 +13,7 @@
  * when there is some, then it is closed. */
 #include "front/door_internal.h"
 
+#include "base/deadline.h"
 #include "base/log.h"
 
 #define IDLE_LOOK_MS 1000u
@@ -397,10 +398,12 @@ static bool conn_dawdles(const struct conn *c, uint64_t now_ms)
            now_ms - c->begun_ms >= CONN_MESSAGE_MS + c->in.len;
 }
 
+/* By as much as this is late the node has not been reading: no client is to blame for that. */
 static void door_sweep(struct door *d, uint64_t now_ms)
 {
     for (struct link *item = d->conns.next; item != &d->conns; item = item->next) {
         struct conn *c = CONTAINER(item, struct conn, link);
+        c->begun_ms = deadline_earlier(c->begun_ms + (now_ms - d->sweep_ms), now_ms);
         if (c->stream != NULL && conn_dawdles(c, now_ms)) {
             router_count_bad_input(d->router, c->protocol->proto, DKV_TOO_LATE);
             c->broken = true;

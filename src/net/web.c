@@ -122,10 +122,12 @@ static uint64_t conn_patience(const struct conn *c)
     return UINT64_MAX;
 }
 
+/* By as much as this is late the loop has not been reading: no client is to blame for that. */
 static void web_sweep(struct net_web *w, uint64_t now_ms)
 {
     for (struct link *item = w->conns.next; item != &w->conns; item = item->next) {
         struct conn *c = CONTAINER(item, struct conn, link);
+        c->since_ms = deadline_earlier(c->since_ms + (now_ms - w->sweep_ms), now_ms);
         if (now_ms - c->since_ms < conn_patience(c) / w->hurry) {
             continue;
         }

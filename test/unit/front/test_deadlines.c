@@ -162,6 +162,22 @@ START_TEST(a_large_message_over_a_thin_line_is_taken)
 }
 END_TEST
 
+START_TEST(the_time_in_which_the_node_stood_still_is_not_held_against_a_message)
+{
+    struct buf message = {0};
+    encode_put(&message, 100);
+    call(&clients[1]);
+    send_bytes(&clients[1], slice_of(message.data, 50));
+    pass(1000);
+    world->now_ms += 2 * CONN_MESSAGE_MS;
+    pass(CONN_MESSAGE_MS - 3000);
+    ck_assert_ptr_nonnull(clients[1].stream);
+    pass(6000);
+    ck_assert_ptr_null(clients[1].stream);
+    buf_fini(&message);
+}
+END_TEST
+
 Suite *deadlines_suite(void)
 {
     Suite *s = suite_create("deadlines");
@@ -171,6 +187,7 @@ Suite *deadlines_suite(void)
     tcase_add_test(t, a_message_of_a_byte_a_second_is_cut_off_and_harms_nobody);
     tcase_add_test(t, a_message_that_claims_more_than_comes_is_cut_off);
     tcase_add_test(t, a_large_message_over_a_thin_line_is_taken);
+    tcase_add_test(t, the_time_in_which_the_node_stood_still_is_not_held_against_a_message);
     suite_add_tcase(s, t);
     return s;
 }

@@ -185,9 +185,7 @@ START_TEST(who_is_always_in_the_middle_of_another_request_is_not_slow)
 {
     guest_send_text(&guest, "PI");
     for (unsigned i = 0; i < 4; i++) {
-        hall_pass(&hall, 100);
-        hall.world->now_ms += CONN_MESSAGE_MS / 2;
-        hall_pass(&hall, 1);
+        hall_pass(&hall, CONN_MESSAGE_MS / 2);
         guest_send_text(&guest, "NG\r\nPI");
     }
     ck_assert_str_eq(guest_hear(&guest), "+PONG +PONG +PONG +PONG");

@@ -42,6 +42,7 @@ static struct {
     size_t long_by; /* the answer is */
     bool fails;     /* allocations do, after so many */
     int fails_after;
+    const char *rest; /* to send when the loop has stood still for two seconds; NULL: it does not */
 } t;
 
 /* ---- the owner ---------------------------------------------------------------------------------------- */
@@ -188,9 +189,24 @@ static void on_closed(void *ctx)
     net_stop(t.net);
 }
 
+/* As the turn finds it afterwards: nothing has been read, and all that was noted is long ago. */
+static void stand_still(void)
+{
+    struct buf bytes = {0};
+    CONTAINER(t.web->conns.next, struct conn, link)->since_ms -= 2000;
+    t.web->sweep_ms -= 2000;
+    buf_put_text(&bytes, t.rest);
+    t.client->ops->write(t.client, &bytes);
+    buf_fini(&bytes);
+    t.rest = NULL;
+}
+
 static void on_turn(void *ctx)
 {
     (void)ctx;
+    if (t.rest != NULL && t.client != NULL && t.web->conn_count > 0) {
+        stand_still();
+    }
     if (t.pending != NULL && t.pending->ops->age_ms(t.pending) >= t.age_ms) {
         struct web_request *r = t.pending;
         t.pending = NULL;
@@ -433,6 +449,16 @@ START_TEST(who_does_not_go_on_is_sent_away)
 }
 END_TEST
 
+START_TEST(nobody_is_sent_away_for_the_time_in_which_the_loop_stood_still)
+{
+    static const char half[] = "GET / HTTP/1.1\r\n";
+    t.hurry = 10;
+    t.rest = HOST "\r\n";
+    run(half, sizeof half - 1, 1);
+    ck_assert(heard("HTTP/1.1 200 "));
+}
+END_TEST
+
 START_TEST(who_does_not_take_his_answer_is_sent_away)
 {
     t.deaf = true;
@@ -484,6 +510,7 @@ Suite *web_suite(void)
     tcase_add_test(c, a_connection_has_one_answer_in_pieces_after_the_other);
     tcase_add_loop_test(c, a_client_that_goes_in_the_midst_of_an_answer_is_missed, 0, 2);
     tcase_add_loop_test(c, who_does_not_go_on_is_sent_away, 0, sizeof late / sizeof late[0]);
+    tcase_add_test(c, nobody_is_sent_away_for_the_time_in_which_the_loop_stood_still);
     tcase_add_test(c, who_does_not_take_his_answer_is_sent_away);
     tcase_add_test(c, a_request_is_answered_or_its_connection_ends_whatever_allocation_fails);
     suite_add_tcase(s, c);
