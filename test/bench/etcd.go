@@ -167,7 +167,7 @@ func (l *load) client(i int, t *tally) {
 	ctx, cancel := context.WithDeadline(context.Background(), l.end.Add(5*time.Second))
 	defer cancel()
 	c := l.kv[i%len(l.kv)]
-	random := rand.New(rand.NewSource(int64(i) + 1))
+	random := rand.New(rand.NewSource(time.Now().UnixNano() + int64(i))) // other keys in each run, as dkvctl bench
 	if *rate == 0 {
 		for now := time.Now(); now.Before(l.end); {
 			now = l.ask(ctx, c, random, now, t)

@@ -31,13 +31,15 @@ chaos_need() {
 }
 
 chaos_begin() {
-    local pipe=$DIR/faults
+    local pipe=$DIR/faults before
+    before=$(commits)
     mkfifo "$pipe"
     "$BIN/dkvctl" -e "$ENDPOINTS" chaos run --faults - --must-compare --clients "${CHAOS_CLIENTS:-16}" \
         --value-size "${CHAOS_VALUE_SIZE:-0}" --out "$DIR/chaos" <"$pipe" &
     CHAOS=$!
     exec {CHAOS_IN}>"$pipe"
     OTHERS+=("$CHAOS")
+    wait_until 60 "the clients to have something to lose" commits_passed "$((before + 200))"
 }
 
 # The clients alone would take a minute to fill one segment of the journal.
@@ -57,7 +59,11 @@ chaos_tell() {
     printf '%s\n' "$*" >&"$CHAOS_IN"
 }
 
-hurt() { chaos_tell "$*"; }
+hurt() {
+    nodes_are_alive # a kill would hide that one has crashed
+    chaos_tell "$*"
+}
+
 healed() { chaos_tell heal; }
 
 chaos_end() {

@@ -291,7 +291,10 @@ all_lead_their_share() {
 }
 
 leads_something() { shard_table 2>/dev/null | awk '{ print $2 }' | grep -qx "$1"; } # NAME
-leads_nothing() { ! leads_something "$1"; }                                        # NAME
+
+leads_nothing() { # NAME; not true while there is no status
+    { shard_table 2>/dev/null || true; } | awk -v name="$1" '$2 == name { leads = 1 } END { exit leads || NR == 0 }'
+}
 
 every_shard_takes_writes() {
     local key
