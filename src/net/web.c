@@ -137,7 +137,7 @@ static void web_sweep(struct net_web *w, uint64_t now_ms)
         conn_end(c);
     }
     web_miss_clients(w);
-    w->sweep_ms = list_empty(&w->conns) ? UINT64_MAX : now_ms + WEB_LOOK_MS / w->hurry;
+    w->sweep_ms = list_empty(&w->conns) ? UINT64_MAX : now_ms + (WEB_LOOK_MS + w->hurry - 1) / w->hurry;
 }
 
 void net_web_turn(struct net_web *w)
