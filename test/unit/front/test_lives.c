@@ -140,6 +140,59 @@ START_TEST(a_node_that_learns_it_was_given_up_ends_and_does_not_start_again)
 }
 END_TEST
 
+START_TEST(a_node_that_cannot_write_a_new_map_ends)
+{
+    struct world *w = running(3, 1);
+    struct map *next = map_replace_node(world_map(w), 2);
+    struct buf encoded = {0};
+    map_encode(next, &encoded);
+    memdisk_fail_call(w->hosts[3].files, 0, DKV_IO);
+    node_on_map(w->hosts[3].node, 1, buf_slice(&encoded));
+    pass_ms(w, 500);
+    ck_assert_uint_eq(w->hosts[3].ended, FATAL_STORAGE);
+    ck_assert_ptr_nonnull(strstr(w->hosts[3].why, "the cluster map could not be written"));
+    buf_fini(&encoded);
+    map_free(next);
+    world_free(w);
+}
+END_TEST
+
+struct replacing {
+    struct node_replacing call;
+    dkv_err err;
+};
+
+static void on_replaced(struct node_replacing *call, dkv_err err, const char *why)
+{
+    (void)why;
+    CONTAINER(call, struct replacing, call)->err = err;
+}
+
+/* The second would be made of a map without the first. They are asked for in one turn, or the second when
+ * the first is applied and its map not yet on the disk. */
+START_TEST(of_two_replacements_at_once_only_one_is_made)
+{
+    struct world *w = running(5, 1);
+    pass_ms(w, 3000);
+    struct host *leader = &w->hosts[world_leader(w, META_GROUP)];
+    struct replacing one = {.call = {.node = 4, .cb = on_replaced}, .err = DKV_MORE};
+    struct replacing other = {.call = {.node = 5, .cb = on_replaced}, .err = DKV_MORE};
+    world_kill(w, 4, false);
+    world_kill(w, 5, false);
+    pass_ms(w, 1000);
+    leader->jobs_ms = w->now_ms + 1000;
+    node_replace_member(leader->node, &one.call, w->now_ms + 3000);
+    pass_ms(w, _i == 0 ? 0 : 500);
+    ck_assert_int_eq(one.err, _i == 0 ? DKV_MORE : DKV_OK);
+    node_replace_member(leader->node, &other.call, w->now_ms + 3000);
+    pass_ms(w, 3000);
+    ck_assert(one.err == DKV_OK && other.err == DKV_CONDITION);
+    const struct map *map = node_map(leader->node);
+    ck_assert(map_node(map, 4)->life == 2 && map_node(map, 5)->life == 1);
+    world_free(w);
+}
+END_TEST
+
 /* The new directory waits for the answer of node 4, and hears no request until then. */
 START_TEST(a_node_without_the_shard_does_not_wait_for_a_replacement_that_does_not_vote_yet)
 {
@@ -237,6 +290,8 @@ Suite *lives_suite(void)
     tcase_add_loop_test(t, a_node_that_has_begun_to_vote_knows_so_after_a_power_cut, 1, 9);
     tcase_add_loop_test(t, a_directory_that_was_heard_is_known_after_a_power_cut, 1, 9);
     tcase_add_test(t, a_node_that_learns_it_was_given_up_ends_and_does_not_start_again);
+    tcase_add_test(t, a_node_that_cannot_write_a_new_map_ends);
+    tcase_add_loop_test(t, of_two_replacements_at_once_only_one_is_made, 0, 2);
     tcase_add_test(t, a_node_without_the_shard_does_not_wait_for_a_replacement_that_does_not_vote_yet);
     tcase_add_test(t, raft_is_heard_only_from_the_senders_node_and_by_the_replica_it_is_for);
     tcase_add_test(t, a_node_that_denies_what_it_acknowledged_is_heard_no_more);
