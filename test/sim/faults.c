@@ -396,7 +396,7 @@ bool faults_are_over(const struct faults *f)
     const struct world *w = f->sim->world;
     for (uint32_t i = 1; i <= w->node_count; i++) {
         const struct host *h = &w->hosts[i];
-        if (!h->up || h->level != 0 || h->leave_ms != 0 || h->pause_until > w->now_ms) {
+        if (!h->up || h->level != 0 || h->leave_ms != 0) {
             return false;
         }
     }
