@@ -119,23 +119,29 @@ START_TEST(a_directory_that_was_heard_is_known_after_a_power_cut)
 END_TEST
 
 /* It was cut off when it was given up. Nobody else is there to refuse it at the next start. */
+/* As if n1 had sent the map in which that node begins anew; with time to write it. */
+static void tell_n3_of_replacement(struct world *w, uint32_t node)
+{
+    struct map *next = map_replace_node(world_map(w), node);
+    struct buf encoded = {0};
+    map_encode(next, &encoded);
+    node_on_map(w->hosts[3].node, 1, buf_slice(&encoded));
+    pass_ms(w, 500);
+    buf_fini(&encoded);
+    map_free(next);
+}
+
 START_TEST(a_node_that_learns_it_was_given_up_ends_and_does_not_start_again)
 {
     struct world *w = running(3, 1);
-    struct map *next = map_replace_node(world_map(w), 3);
-    struct buf encoded = {0};
-    map_encode(next, &encoded);
     world_kill(w, 1, false);
     world_kill(w, 2, false);
-    node_on_map(w->hosts[3].node, 1, buf_slice(&encoded));
-    pass_ms(w, 500);
+    tell_n3_of_replacement(w, 3);
     ck_assert_uint_eq(w->hosts[3].ended, FATAL_LOCKED);
     ck_assert_ptr_nonnull(strstr(w->hosts[3].why, "given up"));
     world_start(w, 3);
     ck_assert_int_eq(w->hosts[3].open_err, DKV_LOCKED);
     ck_assert_ptr_nonnull(strstr(w->hosts[3].why, "given up"));
-    buf_fini(&encoded);
-    map_free(next);
     world_free(w);
 }
 END_TEST
@@ -143,16 +149,10 @@ END_TEST
 START_TEST(a_node_that_cannot_write_a_new_map_ends)
 {
     struct world *w = running(3, 1);
-    struct map *next = map_replace_node(world_map(w), 2);
-    struct buf encoded = {0};
-    map_encode(next, &encoded);
     memdisk_fail_call(w->hosts[3].files, 0, DKV_IO);
-    node_on_map(w->hosts[3].node, 1, buf_slice(&encoded));
-    pass_ms(w, 500);
+    tell_n3_of_replacement(w, 2);
     ck_assert_uint_eq(w->hosts[3].ended, FATAL_STORAGE);
     ck_assert_ptr_nonnull(strstr(w->hosts[3].why, "the cluster map could not be written"));
-    buf_fini(&encoded);
-    map_free(next);
     world_free(w);
 }
 END_TEST
