@@ -36,6 +36,7 @@ enum core_guard {
     GUARD_NON_VOTER = 14,   /* G14 */
     GUARD_STALE_TERM = 16,  /* G16 */
     GUARD_EARLY = 17,       /* G17 */
+    GUARD_STANDBY = 19,     /* a standby is not the only one with entries of a new leader */
     GUARD_SOLE_VOTER = 20,  /* a sole voter leads in a new term only */
     GUARD_TIMER = 21,       /* the timer never spins */
     GUARD_COMMIT = 22,      /* the commit index never goes back */

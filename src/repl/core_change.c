@@ -95,7 +95,7 @@ dkv_err core_change(struct core *c, uint64_t now_ms, const struct members *membe
     if (!core_change_is_sound(&now, members)) {
         return DKV_BAD_REQUEST;
     }
-    if (core_guarded(c, GUARD_OWN_ENTRY) && (c->lead_entry == 0 || c->commit < c->lead_entry)) {
+    if (core_guarded(c, GUARD_OWN_ENTRY) && !core_has_committed(c)) {
         return DKV_LIMIT; /* G3, second half */
     }
     if (guard_hand_over(c, &now, members)) {

@@ -93,6 +93,12 @@ static inline bool core_guarded(const struct core *c, enum core_guard guard)
     return (c->config.guards_off & BIT(guard)) == 0;
 }
 
+/* As leader: an entry of its own term is committed. */
+static inline bool core_has_committed(const struct core *c)
+{
+    return c->lead_entry != 0 && c->commit >= c->lead_entry;
+}
+
 /* End the process: an invariant is lost. */
 _Noreturn void core_stop(const struct core *c, const char *what, uint64_t detail);
 

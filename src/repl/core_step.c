@@ -41,24 +41,34 @@ static bool core_is_voter(const struct core *c, uint64_t id)
 
 /* B20: a replica whose own log takes its vote never stands for election, not even as long as the change is
  * uncommitted and the others cannot win without the vote that it denies them for their shorter logs. So who
- * is no voter any more gets a change when it is committed, for which its answer is not needed. What the
- * library believes to be under way to it is then rejected, and sent again. */
-static void guard_own_vote(const struct core *c, struct message *m)
+ * is no voter any more gets a change when it is committed. The last index that it may have. */
+static uint64_t guard_own_vote(const struct core *c)
 {
     uint64_t change = c->raft.configuration_uncommitted_index;
+    return core_guarded(c, GUARD_OWN_VOTE) && change > c->commit ? change - 1 : UINT64_MAX;
+}
+
+/* B27: nor does a standby stand, whose vote is needed by whoever holds a promotion that this leader has not
+ * seen. So it gets only what is committed, until an entry of this term is: from then on a majority of the
+ * voters have a newer log than that one, and need no such vote. The last index that it may have. */
+static uint64_t guard_standby(const struct core *c)
+{
+    return core_guarded(c, GUARD_STANDBY) && !core_has_committed(c) ? c->commit : UINT64_MAX;
+}
+
+/* End an append to one who does not vote at that index; its answer is not needed for a commit. What the
+ * library believes to be under way to it is then rejected, and sent again. */
+static void core_withhold(const struct core *c, struct message *m, uint64_t last)
+{
     raft_index match;
-    if (!core_guarded(c, GUARD_OWN_VOTE) || change <= c->commit ||
-        m->append.prev_index + m->append.n < change || core_is_voter(c, m->to)) {
+    if (m->append.prev_index + m->append.n <= last || core_is_voter(c, m->to)) {
         return;
     }
-    if (m->append.prev_index < change) {
-        m->append.n = (uint32_t)(change - 1 - m->append.prev_index);
-        return;
-    }
-    if (raft_match_index(&c->raft, m->to, &match) == 0 && match < change && core_term_at(c, match) != 0) {
+    m->append.n = m->append.prev_index < last ? (uint32_t)(last - m->append.prev_index) : 0;
+    if (m->append.prev_index > last && raft_match_index(&c->raft, m->to, &match) == 0 &&
+        core_term_at(c, match) != 0) {
         m->append.prev_index = match; /* a heartbeat about what it has */
         m->append.prev_term = core_term_at(c, match);
-        m->append.n = 0;
     }
 }
 
@@ -70,7 +80,8 @@ static void core_out_append(const struct core *c, const struct raft_append_entri
     m->append.prev_term = raw->prev_log_term;
     m->append.commit = raw->leader_commit;
     m->append.n = raw->n_entries; /* the rest of raw is undefined: the entries are the host's */
-    guard_own_vote(c, m);
+    core_withhold(c, m, guard_own_vote(c));
+    core_withhold(c, m, guard_standby(c));
 }
 
 static void core_out_vote(struct core *c, const struct raft_request_vote *raw, struct message *m)

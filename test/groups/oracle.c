@@ -189,6 +189,7 @@ void oracle_entries(struct sim_node *n, size_t group, const struct effect *e, ui
         oracle_note_config(t, first + i, &e->entries.entries[i]);
         oracle_match(n->world, group, t, first + i);
     }
+    oracle_electable(n->world, group);
 }
 
 static void oracle_raise_base(struct twin *t, uint64_t base)

@@ -160,6 +160,10 @@ const struct members *oracle_members(const struct oracle *o, size_t group);
  * come into force. */
 bool oracle_can_spare(const struct oracle *o, size_t group, uint64_t id);
 
+/* The logs are such that somebody would be elected, whichever replica is lost that can be spared. To wait
+ * for that very loss at that very moment would take many times the seeds. */
+void oracle_electable(const struct sim_world *w, size_t group);
+
 /* Would it under that configuration? */
 bool oracle_can_live(const struct oracle_group *g, const struct members *members, uint64_t without);
 

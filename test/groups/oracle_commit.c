@@ -264,6 +264,56 @@ static void oracle_leader(struct sim_node *n, size_t group, uint64_t term)
     }
 }
 
+static uint64_t oracle_last_term(const struct oracle_group *g, const struct twin_log *log)
+{
+    return log->n > 0 ? log->at[log->n - 1].term : log->base > 0 ? g->committed[log->base - 1].term : 0;
+}
+
+/* The candidate's log is at least as new as the voter's (Ongaro 2014, 3.6.1). */
+static bool oracle_would_grant(const struct oracle_group *g, const struct twin_log *voter,
+                               const struct twin_log *candidate)
+{
+    uint64_t own = oracle_last_term(g, voter);
+    uint64_t asked = oracle_last_term(g, candidate);
+    return asked != own ? asked > own : candidate->base + candidate->n >= voter->base + voter->n;
+}
+
+/* It stands, being a voter by its own log, and gets a majority of the voters that it knows. */
+static bool oracle_would_win(const struct oracle_group *g, uint64_t id, uint64_t without)
+{
+    const struct twin *t = &g->twins[id];
+    if (id == without || t->fate != FATE_PLACED || t->configs.n == 0) {
+        return false;
+    }
+    const struct members *members = &t->configs.at[t->configs.n - 1].members;
+    const struct member *self = members_find(members, id);
+    size_t votes = 0;
+    for (const struct member *m = members->at; m < members->at + members->n; m++) {
+        const struct twin *voter = &g->twins[m->id];
+        votes += m->role == MEMBER_VOTER && m->id != without && voter->fate == FATE_PLACED &&
+                 oracle_would_grant(g, &voter->log, &t->log);
+    }
+    return self != NULL && self->role == MEMBER_VOTER && votes > members_voters(members) / 2;
+}
+
+void oracle_electable(const struct sim_world *w, size_t group)
+{
+    const struct oracle_group *g = &w->oracle->groups[group];
+    if (g->committed_n <= 1) {
+        return; /* a founder gets its first entry when it starts */
+    }
+    for (uint64_t lost = 1; lost <= g->ids; lost++) {
+        bool well = g->twins[lost].fate != FATE_PLACED || !oracle_can_spare(w->oracle, group, lost);
+        for (uint64_t id = 1; id <= g->ids && !well; id++) {
+            well = oracle_would_win(g, id, lost);
+        }
+        if (!well) {
+            world_violation(w, "group %zu could elect nobody if replica %" PRIu64 " were lost now", group,
+                            lost);
+        }
+    }
+}
+
 void oracle_status(struct sim_node *n, size_t group)
 {
     struct twin *t = oracle_twin(n, group);

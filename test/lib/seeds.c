@@ -28,6 +28,7 @@ static const struct {
     {"order", GUARD_ORDER},       {"first", GUARD_FIRST},         {"own-vote", GUARD_OWN_VOTE},
     {"pre-vote", GUARD_PRE_VOTE}, {"G17", GUARD_EARLY},           {"caught-up", GUARD_CAUGHT_UP},
     {"new-heir", GUARD_NEW_HEIR}, {"old-grant", GUARD_OLD_GRANT}, {"long-silent", GUARD_LONG_SILENT},
+    {"standby", GUARD_STANDBY},
 };
 
 static void seed_child(seed_fn run, const void *options, int out, size_t bytes)

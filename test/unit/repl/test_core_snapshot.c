@@ -576,6 +576,31 @@ START_TEST(a_demoted_replica_gets_the_change_when_it_is_committed) /* B20 */
 }
 END_TEST
 
+static bool standby_is_ahead_of_the_voters(uint32_t guards_off)
+{
+    struct bench b;
+    bench_start(&b, 1, 1, "1V2V3V4s", guards_off);
+    lead(&b);
+    uint64_t own = b.log.last;
+    answer(&b, 4, 0, own - 1);
+    tick_after(&b, HEARTBEAT_MS);
+    bool ahead = sent_up_to(&b, 4, own);
+    ck_assert(sent_up_to(&b, 2, own));
+    commit_all(&b);
+    ck_assert_int_eq(submit(&b, 1), DKV_OK);
+    tick_after(&b, HEARTBEAT_MS);
+    ck_assert(sent_up_to(&b, 4, b.log.last)); /* from now on also what is not committed */
+    bench_end(&b);
+    return ahead;
+}
+
+START_TEST(a_standby_gets_entries_of_a_new_leader_when_the_first_is_committed) /* B27 */
+{
+    ck_assert(!standby_is_ahead_of_the_voters(0));
+    ck_assert(bug_shows(standby_is_ahead_of_the_voters, GUARD_STANDBY));
+}
+END_TEST
+
 static bool leader_takes_its_own_vote(uint32_t guards_off)
 {
     static const char *const wanted[] = {"2V3V", "1s2V3V", "1x2V3V"};
@@ -741,6 +766,7 @@ Suite *core_snapshot_suite(void)
     suite_add_tcase(s, t);
     t = tcase_create("members");
     tcase_add_test(t, a_demoted_replica_gets_the_change_when_it_is_committed);
+    tcase_add_test(t, a_standby_gets_entries_of_a_new_leader_when_the_first_is_committed);
     tcase_add_test(t, a_leader_that_is_to_take_its_own_vote_hands_over);
     tcase_add_test(t, a_leader_that_is_no_voter_any_more_leads_until_that_is_committed);
     tcase_add_test(t, nobody_becomes_a_voter_who_was_no_standby);

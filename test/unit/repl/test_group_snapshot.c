@@ -473,6 +473,31 @@ START_TEST(a_member_that_does_not_know_it_was_removed_disturbs_nobody)
 }
 END_TEST
 
+/* B27. The first leader needs three votes by its log, and denies its own to the shorter log of the voter that
+ * is left: so the standby must not have a newer one. */
+START_TEST(a_promotion_that_is_cut_short_leaves_somebody_who_can_be_elected)
+{
+    struct cluster *c = cluster_new(3);
+    uint64_t first = cluster_elect(c);
+    uint64_t others[] = {first % 3 + 1, (first + 1) % 3 + 1};
+    uint64_t standby = cluster_join(c);
+    ck_assert_int_eq(cluster_change(c, first, standby, MEMBER_STANDBY), DKV_OK);
+    cluster_run(c, 1000);
+    c->nodes[first].cut = true;
+    ck_assert_int_eq(cluster_change(c, first, standby, MEMBER_VOTER), DKV_OK);
+    c->nodes[others[0]].crowded = c->nodes[others[1]].crowded = true; /* they elect, but commit nothing */
+    cluster_run(c, 5000);
+    uint64_t second = cluster_status(c, standby).leader;
+    ck_assert(second == others[0] || second == others[1]);
+    cluster_crash(c, second);
+    c->nodes[first].cut = c->nodes[others[0]].crowded = c->nodes[others[1]].crowded = false;
+    ck_assert_uint_eq(cluster_elect(c), first);
+    cluster_run(c, 1000);
+    check_alike(c, first, standby);
+    cluster_free(c);
+}
+END_TEST
+
 START_TEST(a_leader_that_is_to_remove_itself_hands_over_first)
 {
     struct cluster *c = cluster_new(3);
@@ -637,6 +662,7 @@ Suite *group_snapshot_suite(void)
     tcase_add_test(t, a_new_replica_joins_by_log_or_by_snapshot_and_votes_in_the_end);
     tcase_add_test(t, a_late_replica_starts_again_whatever_it_has);
     tcase_add_test(t, a_member_that_does_not_know_it_was_removed_disturbs_nobody);
+    tcase_add_test(t, a_promotion_that_is_cut_short_leaves_somebody_who_can_be_elected);
     tcase_add_test(t, a_leader_that_is_to_remove_itself_hands_over_first);
     suite_add_tcase(s, t);
     return s;
