@@ -14,21 +14,25 @@ static bool reconcile_is_close(const struct reconcile_view *v, size_t i)
     return self || (m->up && m->match > 0 && (lately || m->match + RECONCILE_CLOSE >= v->commit));
 }
 
-/* May that voter go? Two must stay, and of those who stay a majority must be there to go on at once. */
-static bool reconcile_may_go(const struct reconcile_view *v, size_t leaving)
+/* If that voter were none, or that standby one: two must vote, and a majority be there to go on at once. A
+ * change that cannot be committed is in force all the same, for who has it: with a lost voter still among
+ * four, the other three would all be needed to elect anybody. */
+static bool reconcile_may_turn(const struct reconcile_view *v, size_t turned)
 {
-    size_t stay = 0;
+    size_t voters = 0;
     size_t close = 0;
-    if (v->members->at[leaving].role != MEMBER_VOTER) {
-        return true;
-    }
     for (size_t i = 0; i < v->members->n; i++) {
-        if (i != leaving && v->members->at[i].role == MEMBER_VOTER) {
-            stay++;
+        if ((v->members->at[i].role == MEMBER_VOTER) != (i == turned)) {
+            voters++;
             close += reconcile_is_close(v, i);
         }
     }
-    return stay >= 2 && close > stay / 2;
+    return voters >= 2 && close > voters / 2;
+}
+
+static bool reconcile_may_go(const struct reconcile_view *v, size_t leaving)
+{
+    return v->members->at[leaving].role != MEMBER_VOTER || reconcile_may_turn(v, leaving);
 }
 
 static void reconcile_remove(const struct reconcile_view *v, size_t leaving, struct reconcile_step *out)
@@ -81,7 +85,7 @@ static bool reconcile_promotes(const struct reconcile_view *v, struct reconcile_
     for (size_t i = 0; i < v->members->n; i++) {
         const struct member *m = &v->members->at[i];
         bool belongs = m->role == MEMBER_STANDBY && map_replica(v->shard, m->id) != NULL;
-        if (!belongs || !reconcile_is_close(v, i)) {
+        if (!belongs || !reconcile_is_close(v, i) || !reconcile_may_turn(v, i)) {
             continue;
         }
         if (m->id == v->close) {

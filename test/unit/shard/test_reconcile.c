@@ -68,6 +68,9 @@ static const struct {
     {"done", "1v 2v 7v", "1 2 7", 7, 5, ""},
 
     {"who would stay is no majority", "1v 2v- 3v-", "1 2 7", 0, 1, "1v 2v 3v 7s"},
+    {"nor would four voters have one", "1v 2v- 3v- 7s", "1 2 7", 7, 5, ""},
+    {"when it is back, the lost one goes", "1v 2v 3v- 7s", "1 2 7", 7, 5, "1v 2v 7s"},
+    {"three have one with the new voter", "1v 2v- 7s", "1 2 7", 7, 5, "1v 2v 7v"},
     {"who would stay is behind", "1v 2v< 3v", "1 2 7", 0, 1, "1v 2v 3v 7s"},
     {"of five two may be missing", "1v 2v 3v 4v- 5v-", "1 2 3 4 7", 0, 1, "1v 2v 3v 4v"},
     {"of five three may not", "1v 2v 3v- 4v- 5v-", "1 2 3 4 7", 0, 1, "1v 2v 3v 4v 5v 7s"},
@@ -187,12 +190,15 @@ static unsigned steps_to(const char *from, const char *map)
 
 START_TEST(whatever_the_members_were_the_steps_end_at_the_map)
 {
-    static const char *const from[] = {"1v 2v 3v", "1v 2v",    "1v 2v 7s",       "1v 2v 3v 7s",
-                                       "1v 2v 8s", "1v 2v 7p", "1v 2v 3v 4v 5v", "1v 2v 3s 8v 9v"};
+    static const char *const from[] = {"1v 2v 3v", "1v 2v",    "1v 2v 7s",      "1v 2v 3v 7s",
+                                       "1v 2v 8s", "1v 2v 7p", "1v 2v 3s 8v 9v"};
     for (size_t i = 0; i < sizeof from / sizeof from[0]; i++) {
         ck_assert_msg(steps_to(from[i], "1 2 7") > 0, "%s", from[i]);
         ck_assert_msg(steps_to(from[i], "1 2 3 7 9") > 0, "%s", from[i]);
     }
+    ck_assert_uint_gt(steps_to("1v 2v 3v 4v 5v", "1 2 3 7 9"), 0);
+    /* Who is not in the map is not heard: with three of five gone no change could be committed. */
+    ck_assert_uint_eq(steps_to("1v 2v 3v 4v 5v", "1 2 7"), 0);
 }
 END_TEST
 
