@@ -94,8 +94,10 @@ static dkv_err copy_on_head(void *ctx, const struct snapshot_head *head)
     if (head->cluster != c->from.cluster || head->group != c->from.shard || head->index != c->index) {
         return DKV_CORRUPT;
     }
-    /* Log time goes on while nothing is written, and the snapshot knows that of its last command only. */
-    c->now = head->log_time > c->log_time ? head->log_time : c->log_time;
+    /* Log time goes on while nothing is written, and the snapshot knows that of its last command only. But
+     * later entries may be of another leader, which went on from that command, not from what was told. */
+    bool is_told = head->index == c->at_least && c->log_time > head->log_time;
+    c->now = is_told ? c->log_time : head->log_time;
     archive_begin(c->to, c->index);
     return DKV_OK;
 }

@@ -126,7 +126,7 @@ static struct reply host_answer(struct cluster *c, struct host *h, const struct 
     }
     ck_assert(q->file == 0 || q->file == h->index);
     ck_assert_uint_le(q->at_least, h->index);
-    ck_assert_uint_eq(q->at_least, KEYS);
+    ck_assert_uint_eq(q->at_least, KEYS + 1);
     return host_piece(c, h, q);
 }
 
@@ -134,7 +134,7 @@ static struct reply cluster_answer(struct cluster *c, const struct request *q)
 {
     c->now_ms += 10;
     if (q->op == OP_READ_INDEX) {
-        return (struct reply){.index = KEYS, .log_time = LOG_TIME + 1000};
+        return (struct reply){.index = KEYS + 1, .log_time = LOG_TIME + 1000};
     }
     ck_assert_int_eq(q->op, OP_READ_SNAPSHOT);
     struct host *h = &c->hosts[q->key.data[1] - '1'];
@@ -186,8 +186,13 @@ static void check_archive(struct archive_writer *w, struct result *r)
     r->index = archive_found(first)->shards[0].index;
     ck_assert_uint_eq(seen.keys, KEYS);
     ck_assert_uint_eq(r->index, KEYS + (uint64_t)(seen.number - '0'));
-    ck_assert_uint_eq(seen.ttls[0], 59000); /* a second had passed since the last command */
-    ck_assert_uint_eq(seen.ttls[1], 1);     /* due, but still there */
+    if (r->index == KEYS + 1) {
+        ck_assert_uint_eq(seen.ttls[0], 59000); /* a second had passed since the last command */
+        ck_assert_uint_eq(seen.ttls[1], 1);     /* due, but still there */
+    } else {                                    /* of a later leader, which does not know of that second */
+        ck_assert_uint_eq(seen.ttls[0], 60000);
+        ck_assert_uint_eq(seen.ttls[1], 500);
+    }
     archive_reader_free(first);
     archive_reader_free(second);
 }
