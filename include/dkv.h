@@ -25,7 +25,8 @@
  * end of a call, and then connects anew.
  *
  * Threads. A client that was opened without a loop may be used by any number of threads at once; they share
- * its connections, and it has no thread of its own: calls leave and go on only while somebody waits. One on a
+ * its connections, and it has no thread of its own: calls leave and go on only while somebody waits, though
+ * their timeouts run from when they began. dkv_wait() and dkv_close() are no cancellation points. One on a
  * loop belongs to the thread that runs the loop. Only a host name is resolved by a thread, which takes no
  * signals and ends with its lookup; dkv_close() does not wait for it.
  *
@@ -82,7 +83,8 @@ typedef enum {
 /* A few lower-case words, "not found"; for any number. */
 const char *dkv_error_text(dkv_err error);
 
-/* Keys and values are any bytes: a key 1 to 4096, a value up to 1 MiB (if the nodes have no other limits). */
+/* Keys and values are any bytes: a key 1 to 4096, a value up to 1 MiB (if the nodes have no other limits).
+ * Those of one mget, mput or txn have up to 1 MiB together, with a few bytes for each. */
 struct dkv_bytes {
     const void *data;
     size_t len;
@@ -165,7 +167,7 @@ struct dkv_reply {
     size_t item_count;
     bool then_taken;         /* txn: the comparisons held */
     struct dkv_bytes cursor; /* where to go on without this reply: watch: since; scan: from, or to if it is
-                                reversed; empty: there is no more */
+                                reversed; empty with DKV_OK: there is no more */
 
     /* how it came about */
     const char *node;   /* who answered */
@@ -235,9 +237,9 @@ struct dkv_events {
 
 /* What becomes of a key, or of many: every change once, and in order for each key. The first reply says from
  * where on (a cursor, and no items); each dkv_next() waits for events, a second or so, and may come back
- * without any; if no node answers it fails within six. An answer that is coming in has all of the timeout,
- * which so has to be long enough for the longest value. After an error it goes on from the same place, and
- * nothing is lost; but after DKV_COMPACTED read the keys anew first. */
+ * without any; if no node answers, one that has a cursor fails within six. An answer that is coming in has
+ * all of the timeout, which so has to be long enough for the longest value. After an error it goes on from
+ * the same place, and nothing is lost; but after DKV_COMPACTED read the keys anew first. */
 struct dkv_call *dkv_watch(struct dkv *db, struct dkv_bytes key, const struct dkv_events *which);
 
 /* Free a reply to a scan or watch, and begin the call for what comes next; after an error: the same once

@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 
+#include <pthread.h>
 #include <unistd.h>
 
 static const struct refusal child = {DKV_CANCELED,
@@ -120,15 +121,31 @@ static void dkv_leave_for_good(struct dkv *db)
     }
 }
 
+/* Around all that runs the loop of a crew: a thread that ended in it would keep the lock, or count as the one
+ * that polls, for ever. Returns what to give to dkv_allow_cancel(). */
+static int dkv_forbid_cancel(void)
+{
+    int before;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    return before;
+}
+
+static void dkv_allow_cancel(int before)
+{
+    pthread_setcancelstate(before, &before);
+}
+
 void dkv_close(struct dkv *db)
 {
     if (db == NULL || !dkv_is_ours(db)) {
         return;
     }
     if (db->crew != NULL) {
+        int before = dkv_forbid_cancel();
         dkv_enter(db);
         crew_close(db->crew);
         dkv_leave_for_good(db);
+        dkv_allow_cancel(before);
     } else {
         client_close(db->client, dkv_on_closed, db);
     }
@@ -191,16 +208,26 @@ void call_free(struct dkv_call *c)
     mem_free(c);
 }
 
-/* Copy what the request points to. Nothing that is over the largest limit is even looked at. */
+static struct refusal call_measure(const struct request *q)
+{
+    bool has_body = q->op == OP_MGET || q->op == OP_MPUT || q->op == OP_TXN;
+    if (has_body && q->value.len > VALUE_BYTES_MAX) {
+        return (struct refusal){DKV_TOO_LARGE,
+                                "the keys and values of one request have up to 1 MiB together"};
+    }
+    bool fits = q->key.len <= KEY_BYTES_MAX && q->fence.len <= KEY_BYTES_MAX &&
+                q->from.len <= KEY_BYTES_MAX && q->to.len <= KEY_BYTES_MAX &&
+                q->value.len <= VALUE_BYTES_MAX && q->token.len <= VALUE_BYTES_MAX;
+    return fits ? (struct refusal){DKV_OK, NULL} : (struct refusal){DKV_TOO_LARGE, CLIENT_TOO_LARGE};
+}
+
+/* Copy what the request points to. */
 static struct refusal call_keep(struct dkv_call *c)
 {
     struct request *q = &c->inner.request;
     struct slice *const parts[] = {&q->key, &q->value, &q->fence, &q->from, &q->to, &q->token};
     size_t len = 0;
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        if (parts[i]->len > VALUE_BYTES_MAX) {
-            return (struct refusal){DKV_TOO_LARGE, CLIENT_TOO_LARGE};
-        }
         len += parts[i]->len;
     }
     uint8_t *at = buf_extend(&c->sent, len);
@@ -277,9 +304,8 @@ struct dkv_call *call_new(struct dkv *db, const struct request *req, struct refu
     }
     c->db = db;
     c->inner.request = *req;
-    if (wrong.err == DKV_OK) {
-        wrong = call_keep(c);
-    }
+    wrong = wrong.err == DKV_OK ? call_measure(req) : wrong;
+    wrong = wrong.err == DKV_OK ? call_keep(c) : wrong;
     if (wrong.err == DKV_OK) {
         call_begin(c);
     } else {
@@ -304,9 +330,11 @@ const struct dkv_reply *dkv_wait(struct dkv_call *call)
     if (db->crew == NULL) { /* it is freed when it is answered */
         return op_is_change(call->inner.request.op) ? &write_without_wait : &without_wait;
     }
+    int before = dkv_forbid_cancel();
     dkv_enter(db);
     crew_wait(db->crew, &call->wait);
     dkv_leave_for_good(db);
+    dkv_allow_cancel(before);
     return &call->reply;
 }
 

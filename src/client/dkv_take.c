@@ -20,6 +20,16 @@ static struct dkv_bytes take_bytes(struct slice s)
 
 /* ---- errors ------------------------------------------------------------------------------------------- */
 
+/* Where a scan or watch stands: there its next request begins. */
+static struct dkv_bytes take_place(const struct dkv_call *c)
+{
+    const struct request *q = &c->inner.request;
+    if (!c->kept || c->at_end || (q->op != OP_WATCH && q->op != OP_SCAN)) {
+        return (struct dkv_bytes){"", 0};
+    }
+    return take_bytes(q->op == OP_WATCH ? q->token : q->from);
+}
+
 /* No bytes of the answer are left but those that need no memory. */
 static void take_nothing(struct dkv_call *c, dkv_err err, const char *why)
 {
@@ -29,7 +39,8 @@ static void take_nothing(struct dkv_call *c, dkv_err err, const char *why)
     buf_fini(&c->got);
     r->error = err;
     r->message = why == NULL ? err_text(err) : why;
-    r->value = r->cursor = (struct dkv_bytes){"", 0};
+    r->value = (struct dkv_bytes){"", 0};
+    r->cursor = take_place(c);
     r->items = NULL;
     r->item_count = 0;
 }
@@ -230,8 +241,8 @@ static dkv_err take_body(struct dkv_call *c, const struct reply *from, struct sl
     enum op op = c->inner.request.op;
     bool done = from->err == DKV_OK;
     if (op == OP_WATCH && from->token.len > 0 && (done || from->err == DKV_COMPACTED)) {
-        dkv_err err = take_cursor(c, from->token, &c->inner.request.token);
-        return err == DKV_OK && body.len > 0 ? take_events(c, body) : err;
+        dkv_err err = body.len > 0 ? take_events(c, body) : DKV_OK; /* if they are lost, it stays */
+        return err == DKV_OK ? take_cursor(c, from->token, &c->inner.request.token) : err;
     }
     if (done && (op == OP_TXN || op == OP_MGET || op == OP_MPUT)) {
         return take_results(c, body);
@@ -244,6 +255,7 @@ static dkv_err take_body(struct dkv_call *c, const struct reply *from, struct sl
     }
     if (op == OP_LOCK) {
         c->reply.waits_with = from->version;
+        c->reply.version = 0;
         c->reply.ahead = from->count;
     }
     c->reply.value = take_bytes(body);
@@ -283,7 +295,7 @@ void call_take(struct dkv_call *c, const struct reply *from)
                                   .id = from->id,
                                   .version = from->version,
                                   .ttl_ms = from->ttl_ms,
-                                  .cursor = take_bytes(buf_slice(&c->cursor)),
+                                  .cursor = c->reply.cursor,
                                   .node = c->node,
                                   .leader = c->leader,
                                   .shard = from->shard,

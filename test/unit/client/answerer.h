@@ -10,6 +10,10 @@
 #ifndef DKV_TEST_CLIENT_ANSWERER_H
 #define DKV_TEST_CLIENT_ANSWERER_H
 
+#include "base/err.h" /* before dkv.h, which then leaves the errors to it */
+#include "dkv.h"
+#include "lib/asserts.h"
+
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -28,5 +32,12 @@ struct answerer {
 
 void answerer_start(struct answerer *a, enum answerer_mood mood);
 void answerer_stop(struct answerer *a);
+
+static inline struct dkv *dkv_at(const struct answerer *a, const struct dkv_options *options)
+{
+    struct dkv *db = NULL;
+    ck_assert_int_eq(dkv_open(&db, a->endpoint, options), DKV_OK);
+    return db;
+}
 
 #endif

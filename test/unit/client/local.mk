@@ -9,6 +9,7 @@ test_client_SOURCES = \
 	test/unit/client/test_direct.c \
 	test/unit/client/test_distance.c \
 	test/unit/client/test_dkv.c \
+	test/unit/client/test_dkv_threads.c \
 	test/unit/client/test_lookup.c \
 	test/unit/client/test_once.c \
 	test/unit/client/test_pause.c \

@@ -1,6 +1,5 @@
 /* test_dkv.c - libdkv against a node that answers everything (answerer.h): what calls come to, without
- * memory, with rubbish for answers, from many threads, on a loop, in a child process, and when the client is
- * closed. */
+ * memory, with rubbish for answers, and on a loop. */
 #include "answerer.h"
 #include "suites.h"
 
@@ -8,19 +7,8 @@
 #include "dkv.h"
 #include "lib/asserts.h"
 
-#include <pthread.h>
 #include <stdlib.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
 #include <uv.h>
-
-static struct dkv *dkv_at(const struct answerer *a, const struct dkv_options *options)
-{
-    struct dkv *db = NULL;
-    ck_assert_int_eq(dkv_open(&db, a->endpoint, options), DKV_OK);
-    return db;
-}
 
 static bool is(struct dkv_bytes bytes, const char *text)
 {
@@ -150,7 +138,8 @@ START_TEST(each_operation_brings_what_the_node_answered)
         ck_assert_int_eq(r->number, o->number);
         ck_assert_uint_eq(r->item_count, o->items);
         ck_assert_uint_eq(r->id, 7);
-        ck_assert_uint_eq(r->version, 3);
+        ck_assert_uint_eq(r->version, o->begin == begin_lock ? 0 : 3);
+        ck_assert_uint_eq(r->waits_with, o->begin == begin_lock ? 3 : 0);
         ck_assert_uint_eq(r->shard, 1);
         ck_assert_uint_eq(r->attempts, 1);
         ck_assert_str_eq(r->node, "n1");
@@ -360,6 +349,7 @@ START_TEST(what_is_too_large_is_refused_before_it_is_copied)
     const struct dkv_bytes k = dkv_str("k");
     const struct dkv_bytes huge = {big, SIZE_MAX / 2};
     const struct dkv_bytes large = {big, sizeof big};
+    const struct dkv_bytes no_key = {big, 4097};
     struct dkv *db = nobody();
     refused(dkv_mget(db, keys, 1001, NULL), DKV_TOO_LARGE);
     refused(dkv_mget(db, &huge, 1, NULL), DKV_TOO_LARGE);
@@ -370,6 +360,33 @@ START_TEST(what_is_too_large_is_refused_before_it_is_copied)
     refused(dkv_put(db, k, huge, NULL), DKV_TOO_LARGE);
     refused(dkv_put(db, huge, k, NULL), DKV_TOO_LARGE);
     refused(dkv_get(db, huge, NULL), DKV_TOO_LARGE);
+    refused(dkv_put(db, k, k, &(struct dkv_write){.fence = no_key, .fence_token = 1}), DKV_TOO_LARGE);
+    refused(dkv_scan(db, &(struct dkv_range){.to = no_key}, NULL), DKV_TOO_LARGE);
+    ck_assert_int_eq(dkv_then(dkv_watch(db, no_key, NULL), NULL, NULL),
+                     DKV_TOO_LARGE); /* never asked again */
+    const struct dkv_op put = {.verb = DKV_PUT, .key = k, .value = {big, 1 << 20}};
+    const struct dkv_reply *r = dkv_wait(dkv_mput(db, &put, 1, NULL));
+    ck_assert_ptr_nonnull(strstr(r->message, "together"));
+    dkv_free(r);
+    dkv_close(db);
+}
+END_TEST
+
+/* An empty one would say "from now on", or "there is no more". */
+START_TEST(a_first_reply_that_is_an_error_has_the_cursor_that_was_given)
+{
+    struct dkv *db = nobody();
+    struct dkv_call *calls[] = {
+        dkv_watch(db, dkv_str("k"), &(struct dkv_events){.since = dkv_str("place")}),
+        dkv_scan(db, &(struct dkv_range){.from = dkv_str("place")}, NULL),
+        dkv_scan(db, &(struct dkv_range){.to = dkv_str("place"), .reverse = true}, NULL),
+    };
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        const struct dkv_reply *r = dkv_wait(calls[i]);
+        ck_assert_int_eq(r->error, DKV_UNAVAILABLE);
+        ck_assert(is(r->cursor, "place"));
+        dkv_free(r);
+    }
     dkv_close(db);
 }
 END_TEST
@@ -445,6 +462,30 @@ START_TEST(without_memory_every_call_says_so)
 }
 END_TEST
 
+/* One allocation after the other is the first to fail. */
+START_TEST(without_memory_a_watch_misses_no_event)
+{
+    struct answerer a;
+    answerer_start(&a, ANSWERER_HONEST);
+    struct dkv *db = dkv_at(&a, &(struct dkv_options){.timeout_ms = 60});
+    const struct dkv_reply *r = dkv_wait(begin_watch(db));
+    uint64_t next = 2;
+    for (int n = 0; next < 5; n = r->error == DKV_OK ? 0 : n + 1) {
+        ck_assert_int_lt(n, 100);
+        mem_fail_after(n);
+        r = dkv_wait(dkv_next(r));
+        mem_fail_after(-1);
+        if (r->item_count > 0) {
+            ck_assert_uint_eq(r->items[0].id, next++);
+        }
+        ck_assert(next == 2 || r->cursor.len > 0);
+    }
+    dkv_free(r);
+    dkv_close(db);
+    answerer_stop(&a);
+}
+END_TEST
+
 START_TEST(without_memory_no_client_is_opened)
 {
     dkv_err err = DKV_NO_MEMORY;
@@ -458,195 +499,6 @@ START_TEST(without_memory_no_client_is_opened)
         ck_assert((db != NULL) == (err == DKV_OK));
         dkv_close(db);
     }
-}
-END_TEST
-
-/* ---- threads, processes, the end ---------------------------------------------------------------------- */
-
-#define THREADS 8
-
-struct worker {
-    struct dkv *db;
-    pthread_t thread;
-    unsigned calls;
-    unsigned good;
-    dkv_err last;
-};
-
-static void *worker_run(void *arg)
-{
-    struct worker *w = arg;
-    for (unsigned i = 0; i < w->calls; i++) {
-        struct dkv_call *both[2] = {begin_get(w->db), begin_put(w->db)};
-        for (unsigned k = 0; k < 2; k++) {
-            const struct dkv_reply *r = dkv_wait(both[k]);
-            w->good += r->error == DKV_OK;
-            w->last = r->error;
-            dkv_free(r);
-        }
-    }
-    return NULL;
-}
-
-static void workers_start(struct worker *all, struct dkv *db, unsigned calls)
-{
-    for (unsigned i = 0; i < THREADS; i++) {
-        all[i] = (struct worker){.db = db, .calls = calls};
-        ck_assert_int_eq(pthread_create(&all[i].thread, NULL, worker_run, &all[i]), 0);
-    }
-}
-
-START_TEST(threads_share_a_client)
-{
-    struct worker all[THREADS];
-    struct answerer a;
-    answerer_start(&a, ANSWERER_HONEST);
-    struct dkv *db = dkv_at(&a, &(struct dkv_options){.session = true, .timeout_ms = 60000});
-    workers_start(all, db, 200);
-    for (unsigned i = 0; i < THREADS; i++) {
-        pthread_join(all[i].thread, NULL);
-        ck_assert_uint_eq(all[i].good, 2 * all[i].calls);
-    }
-    dkv_close(db);
-    answerer_stop(&a);
-}
-END_TEST
-
-struct waiter {
-    struct dkv *db;
-    pthread_t thread;
-    pthread_barrier_t *begun;
-    dkv_err err;
-};
-
-static void *waiter_run(void *arg)
-{
-    struct waiter *w = arg;
-    struct dkv_call *call = begin_put(w->db);
-    pthread_barrier_wait(w->begun);
-    const struct dkv_reply *r = dkv_wait(call); /* before, while or after the client is closed */
-    w->err = r->error;
-    dkv_free(r);
-    return NULL;
-}
-
-START_TEST(closing_ends_what_others_wait_for)
-{
-    struct waiter all[THREADS];
-    struct answerer a;
-    pthread_barrier_t begun;
-    answerer_start(&a, ANSWERER_SILENT);
-    pthread_barrier_init(&begun, NULL, THREADS + 1);
-    for (unsigned round = 0; round < 20; round++) {
-        struct dkv *db = dkv_at(&a, &(struct dkv_options){.timeout_ms = 60000});
-        ck_assert_int_eq(dkv_then(begin_get(db), NULL, NULL), DKV_OK); /* forgotten */
-        for (unsigned i = 0; i < THREADS; i++) {
-            all[i] = (struct waiter){.db = db, .begun = &begun};
-            ck_assert_int_eq(pthread_create(&all[i].thread, NULL, waiter_run, &all[i]), 0);
-        }
-        pthread_barrier_wait(&begun);
-        for (unsigned i = 0; i < round * 100; i++) {
-            sched_yield();
-        }
-        dkv_close(db);
-        for (unsigned i = 0; i < THREADS; i++) {
-            pthread_join(all[i].thread, NULL);
-            ck_assert(all[i].err == DKV_CANCELED || all[i].err == DKV_UNKNOWN); /* it may have been sent */
-        }
-    }
-    pthread_barrier_destroy(&begun);
-    answerer_stop(&a);
-}
-END_TEST
-
-START_TEST(a_deadline_comes_in_time_whoever_polls)
-{
-    struct worker patient;
-    struct answerer a;
-    answerer_start(&a, ANSWERER_SILENT);
-    struct dkv *db = dkv_at(&a, &(struct dkv_options){.timeout_ms = 3000});
-    patient = (struct worker){.db = db, .calls = 1};
-    ck_assert_int_eq(pthread_create(&patient.thread, NULL, worker_run, &patient), 0);
-    uint64_t begun = uv_hrtime();
-    for (unsigned i = 0; i < 10; i++) {
-        const struct dkv_read hasty = {.timeout_ms = 50};
-        const struct dkv_reply *r = dkv_wait(dkv_get(db, dkv_str("key"), &hasty));
-        ck_assert_int_eq(r->error, DKV_UNAVAILABLE);
-        dkv_free(r);
-    }
-    ck_assert_uint_lt(uv_hrtime() - begun, UINT64_C(2500000000)); /* 500 ms, and the machine may be busy */
-    pthread_join(patient.thread, NULL);
-    ck_assert_int_eq(patient.last, DKV_UNKNOWN); /* a put */
-    dkv_close(db);
-    answerer_stop(&a);
-}
-END_TEST
-
-START_TEST(a_child_process_has_no_part_in_its_parents_client)
-{
-    struct answerer a;
-    answerer_start(&a, ANSWERER_HONEST);
-    struct dkv *db = dkv_at(&a, &(struct dkv_options){.session = true});
-    dkv_free(dkv_wait(begin_put(db)));
-    struct dkv_call *begun = begin_get(db);
-    struct dkv_call *unwanted = begin_get(db);
-    pid_t child = fork();
-    if (child == 0) {
-        char text[DKV_SESSION_BYTES];
-        struct dkv *own = NULL;
-        const struct dkv_reply *r = dkv_wait(begun);
-        bool good = r->error == DKV_CANCELED && dkv_then(unwanted, NULL, NULL) == DKV_CANCELED;
-        dkv_free(r);
-        r = dkv_wait(begin_put(db));
-        good = good && r->error == DKV_CANCELED && dkv_session(db, text, sizeof text) == DKV_BAD_REQUEST;
-        dkv_free(r);
-        dkv_close(db);
-        good = good && dkv_open(&own, a.endpoint, NULL) == DKV_OK;
-        r = dkv_wait(begin_put(own));
-        good = good && r->error == DKV_OK;
-        _exit(good ? 0 : 1);
-    }
-    int status = 1;
-    ck_assert_int_eq(waitpid(child, &status, 0), child);
-    ck_assert_int_eq(status, 0);
-    ck_assert_int_eq(dkv_then(unwanted, NULL, NULL), DKV_OK);
-    const struct dkv_reply *r = dkv_wait(begun);
-    ck_assert_int_eq(r->error, DKV_OK);
-    dkv_free(r);
-    r = dkv_wait(begin_put(db));
-    ck_assert_int_eq(r->error, DKV_OK);
-    ck_assert_uint_eq(r->attempts, 1);
-    dkv_free(r);
-    dkv_close(db);
-    answerer_stop(&a);
-}
-END_TEST
-
-/* With few to spare, and with those of standard input and output among the free ones. */
-START_TEST(no_lack_of_descriptors_ends_the_program)
-{
-    struct answerer a;
-    answerer_start(&a, ANSWERER_HONEST);
-    pid_t child = fork();
-    if (child == 0) {
-        struct dkv *db = NULL;
-        struct rlimit limit;
-        dkv_err err = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? DKV_NO_MEMORY : DKV_UNKNOWN;
-        close(STDIN_FILENO);
-        close(STDOUT_FILENO);
-        for (limit.rlim_cur = 3; err == DKV_NO_MEMORY && setrlimit(RLIMIT_NOFILE, &limit) == 0;
-             limit.rlim_cur++) {
-            err = dkv_open(&db, a.endpoint, NULL);
-        }
-        bool good =
-            err == DKV_OK && dkv_wait(begin_put(db))->error == DKV_OK && dup(STDERR_FILENO) == STDIN_FILENO;
-        dkv_close(db);
-        _exit(good ? 0 : 1);
-    }
-    int status = 1;
-    ck_assert_int_eq(waitpid(child, &status, 0), child);
-    ck_assert_int_eq(status, 0);
-    answerer_stop(&a);
 }
 END_TEST
 
@@ -742,6 +594,7 @@ Suite *dkv_suite(void)
     tcase_add_test(t, endpoints_and_options_that_make_no_sense_open_no_client);
     tcase_add_test(t, what_an_operation_would_pass_over_is_refused);
     tcase_add_test(t, what_is_too_large_is_refused_before_it_is_copied);
+    tcase_add_test(t, a_first_reply_that_is_an_error_has_the_cursor_that_was_given);
     tcase_add_test(t, an_answer_that_makes_no_sense_is_no_answer);
     tcase_add_test(t, a_write_after_the_node_has_gone_is_not_applied);
     tcase_add_test(t, a_loop_brings_every_reply_once);
@@ -750,22 +603,8 @@ Suite *dkv_suite(void)
     t = tcase_create("memory");
     tcase_set_timeout(t, 60);
     tcase_add_loop_test(t, without_memory_every_call_says_so, 0, 2 * OPERATIONS);
+    tcase_add_test(t, without_memory_a_watch_misses_no_event);
     tcase_add_test(t, without_memory_no_client_is_opened);
-    suite_add_tcase(s, t);
-    return s;
-}
-
-/* A suite of its own, which scripts/test also runs under ThreadSanitizer. */
-Suite *dkv_threads_suite(void)
-{
-    Suite *s = suite_create("dkv_threads");
-    TCase *t = tcase_create("threads");
-    tcase_set_timeout(t, 60);
-    tcase_add_test(t, threads_share_a_client);
-    tcase_add_test(t, closing_ends_what_others_wait_for);
-    tcase_add_test(t, a_deadline_comes_in_time_whoever_polls);
-    tcase_add_test(t, a_child_process_has_no_part_in_its_parents_client);
-    tcase_add_test(t, no_lack_of_descriptors_ends_the_program);
     suite_add_tcase(s, t);
     return s;
 }
