@@ -156,8 +156,8 @@ static void backup_look_ahead(struct backup *b)
     session_renew(b->ctl);
     if (session_status(b->ctl, &s, &rep) == DKV_OK) {
         b->progress.total = status_view_keys(&s);
-        for (uint32_t id = 1; s.nodes != NULL && id <= b->map->node_count; id++) {
-            b->failed[id] = !status_view_has_node(&s, slice_str(map_node(b->map, id)->name));
+        for (uint32_t i = 0; s.nodes != NULL && i < b->map->node_count; i++) {
+            b->failed[i + 1] = !status_view_has_node(&s, slice_str(b->map->nodes[i].name));
         }
     }
     status_view_fini(&s);

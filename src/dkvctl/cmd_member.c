@@ -105,7 +105,7 @@ static bool comeback_look(struct ctl *ctl, struct status_view *s, struct comebac
     return all;
 }
 
-/* Until every replica of that node is a voter that has caught up. */
+/* Until every replica of that node is a voter that has caught up; one that has none, until it answers. */
 static int replace_wait(struct ctl *ctl, struct slice node, uint64_t epoch, uint64_t limit_ms)
 {
     struct status_view s = {0};
@@ -115,7 +115,7 @@ static int replace_wait(struct ctl *ctl, struct slice node, uint64_t epoch, uint
     bool done = false;
     while (!done && (limit_ms == 0 || session_now_us() < end_us)) {
         bool known = comeback_look(ctl, &s, &c);
-        done = known && c.groups > 0 && c.done == c.groups;
+        done = known && c.done == c.groups && (c.groups > 0 || status_view_has_node(&s, node));
         if (known && c.done != told) {
             told = c.done;
             out_note(ctl, "%zu of %zu replicas of %.*s vote and have caught up", c.done, c.groups,

@@ -23,7 +23,8 @@ expect 5 ctl_at n2 -q member replace n4 --wait --wait-limit 1s
 say "while clients write, a node whose disk is slower than the others never has all: it need not"
 disk_let_go
 "$BIN/hammer" -e "$(endpoints_but n4)" >/dev/null 2>&1 &
-OTHERS+=("$!")
+hammer=$!
+OTHERS+=("$hammer")
 "$BIN/dkvctl" -e "$(endpoints_but n4)" -q member replace n4 --wait --wait-limit 30s >"$DIR/wait.out" 2>&1 &
 waiting=$!
 OTHERS+=("$waiting")
@@ -32,3 +33,21 @@ rm -rf "${DIR:?}/n4"
 node_start n4
 disk_slow n4 100
 wait "$waiting" || fail "--wait: $(<"$DIR/wait.out")"
+
+say "a node without any replica is waited for until it answers"
+disk_let_go
+kill -KILL "$hammer"
+cluster_kill_all
+rm -rf "$DIR"/n[1-4]
+SHARDS=1 TOKEN=another
+cluster_start
+node_kill n4
+rm -rf "${DIR:?}/n4"
+wait_until 20 "n4 to be missed" is_missed
+expect 5 ctl_but n4 -q member replace n4 --wait --wait-limit 1s
+"$BIN/dkvctl" -e "$(endpoints_but n4)" -q member replace n4 --wait --wait-limit 30s >"$DIR/none.out" 2>&1 &
+waiting=$!
+OTHERS+=("$waiting")
+wait_until 20 "the answer" test -s "$DIR/none.out"
+node_start n4
+wait "$waiting" || fail "--wait: $(<"$DIR/none.out")"
