@@ -164,7 +164,10 @@ static int scan_all(struct ctl *ctl, struct scan *s)
     }
     while (code == 0 && !s->pages.end) {
         code = scan_one_page(ctl, s);
-        s->pages.end = s->pages.end || !out_flush();
+        if (!out_flush()) { /* a cursor would lead past keys that nobody has got */
+            s->pages.end = true;
+            s->more = false;
+        }
         progress_show(&s->progress, s->printed, s->printed, session_now_us());
     }
     progress_wipe(&s->progress);

@@ -189,7 +189,6 @@ static int watch_lost_output(struct watching *w)
     token_fini(&w->cursor);
     if (token_decode(buf_slice(&w->encoded), &w->cursor) == DKV_OK) {
         session_hear(w->ctl); /* a signal may be the reason: then it ends here, and tells the same */
-        watch_tell_cursor(w);
     }
     return 1; /* out_finish() says why */
 }
@@ -205,17 +204,19 @@ static void watch_take(struct watching *w)
     if (w->code == CTL_GO) {
         watch_take_cursor(w);
     }
-    if (w->code == CTL_GO && !out_flush()) {
+    if (!out_flush()) {
         w->code = watch_lost_output(w);
     }
 }
 
+/* The new cursor may lie before the old one: that may be of logs which were since set back. */
 static void watch_compacted(struct watching *w)
 {
+    w->started = true;
+    token_fini(&w->cursor);
     watch_take_cursor(w);
     out_error("watch: events since then are gone (a shard keeps only the last ones), or the cursor is of "
               "other keys or another cluster: scan the keys, then go on with the cursor below");
-    watch_tell_cursor(w);
     w->code = 1;
 }
 
@@ -279,7 +280,7 @@ static int watch_follow(struct watching *w)
         watch_step(w);
     }
     session_unguard(w->ctl);
-    if (w->argv != NULL && w->started && w->reply.err == DKV_OK) {
+    if (w->started) {
         watch_tell_cursor(w);
     }
     pack_doc_free(w->doc);

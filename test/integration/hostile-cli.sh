@@ -87,6 +87,8 @@ for arguments in 'put k v' 'get k' 'scan' 'scan -o json' 'mget k k' 'exists k' '
     "$BIN/dkvctl" -e "$ENDPOINTS" $arguments 2>"$DIR/stderr" | true || true
     [[ ! -s $DIR/stderr ]] || fail "$arguments to a closed pipe: $(<"$DIR/stderr")"
 done
+expect 1 sh -c "'$BIN/dkvctl' -e '$ENDPOINTS' scan --limit 1 >/dev/full"
+[[ $ERR != *--cursor* ]] || fail "a scan would go on behind what was not written: $ERR"
 expect 1 sh -c "'$BIN/dkvctl' --help >&-"
 expect 0 env -i "$BIN/dkvctl" -e "$ENDPOINTS" put k v # no HOME, no TERM, no locale
 expect 0 sh -c "'$BIN/dkvctl' -e '$ENDPOINTS' put k v <&- 2>&-"

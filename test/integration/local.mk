@@ -90,6 +90,7 @@ integration_tests = \
 	test/integration/two-clusters.sh \
 	test/integration/txn.sh \
 	test/integration/unreadable.sh \
+	test/integration/watch-set-back.sh \
 	test/integration/watch.sh \
 	test/integration/wrong-address.sh
 TESTS += $(integration_tests)
