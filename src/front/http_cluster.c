@@ -90,13 +90,11 @@ void http_ring(struct http_call *c)
     http_answer_json(c, 200, &body);
 }
 
-void http_locate(struct http_call *c)
+/* leader: NULL if there is none, or none is known. */
+static void http_answer_place(struct http_call *c, uint32_t shard, const struct map_node *leader)
 {
-    struct node *n = router_node(c->http->config.router);
-    const struct map *map = node_map(n);
-    uint32_t shard = ring_find(node_ring(n), c->key);
+    const struct map *map = node_map(router_node(c->http->config.router));
     const struct map_shard *owner = map_shard(map, shard);
-    const struct map_node *leader = map_node(map, node_leader(n, shard));
     struct json *root = json_new_object();
     struct json *replicas = json_new_array();
     for (uint32_t i = 0; i < owner->replica_count; i++) {
@@ -108,6 +106,30 @@ void http_locate(struct http_call *c)
     json_set(root, "replicas", replicas);
     json_set(root, "epoch", json_new_number(map->epoch));
     http_answer_tree(c, root);
+}
+
+static void http_on_located(struct http_call *c, const struct reply *reply)
+{
+    struct node *n = router_node(c->http->config.router);
+    uint32_t shard = ring_find(node_ring(n), c->key);
+    struct status_view s = {0};
+    struct shard_view v;
+    bool told = status_view_read(&s, reply) == DKV_OK && status_view_find(&s, shard, &v);
+    http_answer_place(c, shard, told ? map_node_named(node_map(n), v.leader) : NULL);
+    status_view_fini(&s);
+}
+
+/* A node without a replica hears of no election: it has to ask. */
+void http_locate(struct http_call *c)
+{
+    struct node *n = router_node(c->http->config.router);
+    uint32_t shard = ring_find(node_ring(n), c->key);
+    if (node_replica(n, shard) != NULL) {
+        http_answer_place(c, shard, map_node(node_map(n), node_leader(n, shard)));
+        return;
+    }
+    c->call.request.op = OP_STATUS;
+    http_ask_all(c, http_on_located);
 }
 
 /* ---- leaders ------------------------------------------------------------------------------------------ */

@@ -43,6 +43,13 @@ say "a stale read at $outsider, which has no replica, is forwarded and says so"
 stale_get "$outsider"
 [[ " ${replicas[*]} " == *" $ANSWERED_BY "* && $HOPS == 1 ]] || fail "asked $outsider: $OUT $ERR"
 
+say "$outsider, which hears of no election, knows all the same who leads"
+is_located() { [[ $(curl -s "http://$(http_of "$outsider")/v1/ring/$key" | json_field leader) == "$1" ]]; }
+for name in "${replicas[1]}" "${replicas[0]}"; do
+    wait_until 20 "$name to lead" quiet ctl_at "$name" leader transfer 1 "$name"
+    wait_until 10 "$outsider to name $name" is_located "$name"
+done
+
 say "the leader of the key dies: all others still take the request"
 leader=$(leader_of "$key")
 node_kill "$leader"
