@@ -167,7 +167,7 @@ struct dkv_reply {
     size_t item_count;
     bool then_taken;         /* txn: the comparisons held */
     struct dkv_bytes cursor; /* where to go on without this reply: watch: since; scan: from, or to if it is
-                                reversed; empty with DKV_OK: there is no more */
+                                reversed; empty: there is no more, or with an error: keep the one you had */
 
     /* how it came about */
     const char *node;   /* who answered */

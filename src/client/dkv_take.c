@@ -307,11 +307,11 @@ void call_take(struct dkv_call *c, const struct reply *from)
                                   .stale_ms = from->stale_ms,
                                   .call = c};
     dkv_err err = take_texts(c, from, &body);
-    if (err == DKV_OK) {
-        err = take_body(c, from, body);
-    }
     if (err == DKV_OK && c->inner.request.want_token && from->token.len > 0) {
         err = take_session(c, from->token);
+    }
+    if (err == DKV_OK) {
+        err = take_body(c, from, body); /* last, for it moves the cursor */
     }
     if (err != DKV_OK && from->err == DKV_OK) {
         const char *why = NULL;
