@@ -216,7 +216,8 @@ static void watch_compacted(struct watching *w)
     token_fini(&w->cursor);
     watch_take_cursor(w);
     out_error("watch: events since then are gone (a shard keeps only the last ones), or the cursor is of "
-              "other keys or another cluster: scan the keys, then go on with the cursor below");
+              "other keys, another cluster or logs that were set back: scan the keys, then go on with the "
+              "cursor below");
     w->code = 1;
 }
 
