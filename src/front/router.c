@@ -617,7 +617,7 @@ static void router_run_lengthy(struct router *r, struct link *list, uint64_t tim
         if (r->stopped) {
             router_fail(call, DKV_UNAVAILABLE, "the node is shutting down");
         } else if (router_now(r) >= call->deadline_ms) {
-            router_fail(call, DKV_UNAVAILABLE, "this node had too many long answers to make before it");
+            router_fail(call, DKV_UNAVAILABLE, "its time was over before its turn came at this node");
         } else {
             call->go(call);
         }

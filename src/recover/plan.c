@@ -79,10 +79,13 @@ static bool plan_is_further(const struct plan *p, uint32_t shard, size_t first, 
  * does any of a journal that is damaged, or that a snapshot has overtaken: what came later may be lost. */
 static bool plan_votes(const struct plan *p, uint32_t shard, size_t directory, const struct members *members)
 {
-    enum plan_use use = plan_judge(p, shard, directory);
-    const struct member *m = members_find(members, plan_replica(p, shard, directory));
-    bool is_whole = !p->at[directory].overtaken && !found_is_damaged(&p->at[directory]);
-    return use == PLAN_SPARE && is_whole && m != NULL && m->role == MEMBER_VOTER;
+    if (plan_judge(p, shard, directory) != PLAN_SPARE || p->at[directory].overtaken ||
+        found_is_damaged(&p->at[directory])) {
+        return false;
+    }
+    uint64_t id = plan_log(p, shard, directory)->replica; /* it may be newer than all maps here */
+    const struct member *m = members_find(members, id != 0 ? id : plan_replica(p, shard, directory));
+    return m != NULL && m->role == MEMBER_VOTER;
 }
 
 static void plan_choose(const struct plan *p, struct plan_shard *s)

@@ -139,6 +139,17 @@ START_TEST(with_a_majority_of_the_voters_nothing_is_lost)
 }
 END_TEST
 
+/* Neither directory has the map by which the one of n3 is a new one. */
+START_TEST(a_replacement_that_is_being_filled_is_not_the_voter_that_it_replaces)
+{
+    logs[0][SHARD] = log_of(1, 5, 5);
+    logs[2][SHARD] = log_of(1, 4, 4);
+    logs[2][SHARD].replica = replica_id(maps[1], 3);
+    ck_assert_int_eq(make(3)->loss, PLAN_UNKNOWN);
+    ck_assert_uint_eq(plan.shards[SHARD].here, 1);
+}
+END_TEST
+
 START_TEST(with_fewer_it_is_not_known_what_is_lost)
 {
     logs[0][SHARD] = log_of(1, 5, 5);
@@ -342,6 +353,7 @@ Suite *plan_suite(void)
     tcase_add_loop_test(c, the_most_up_to_date_log_is_chosen, 0, sizeof choices / sizeof choices[0]);
     tcase_add_test(c, of_two_logs_alike_the_one_whose_state_is_not_in_doubt_is_chosen);
     tcase_add_test(c, with_a_majority_of_the_voters_nothing_is_lost);
+    tcase_add_test(c, a_replacement_that_is_being_filled_is_not_the_voter_that_it_replaces);
     tcase_add_test(c, with_fewer_it_is_not_known_what_is_lost);
     tcase_add_test(c, without_a_log_all_is_lost);
     tcase_add_test(c, who_is_no_voter_does_not_make_a_majority_but_may_be_chosen);
