@@ -52,6 +52,7 @@ struct probe {
     char key[32];
     enum step step;
     struct buf tokens[STEPS]; /* what each is asked with */
+    bool has_session;         /* its last put asked for a token */
     uint64_t again_ms;        /* UINT64_MAX: it waits for an answer */
     uint64_t served_ms;       /* last, or when it began */
     dkv_err err;              /* of the last answer */
@@ -156,6 +157,10 @@ static void probe_on_answer(struct router_call *call, const struct reply *reply)
               err_text(reply->err), (int)reply->detail.len, (const char *)reply->detail.data);
     one->again_ms = now_ms + REST_MS;
     one->err = reply->err;
+    if (one->step == STEP_SESSION && reply->err == DKV_NOT_FOUND && !one->has_session) {
+        one->step = STEP_CURSOR; /* the level rose since the put, which no session knows of: once more */
+        return;
+    }
     if (!probe_is_served(one, reply)) {
         return;
     }
@@ -185,6 +190,7 @@ static void probe_turn(struct probe *one)
     one->call.request.key = slice_str(one->key);
     one->call.request.token = buf_slice(&one->tokens[one->step]);
     one->call.request.want_token = one->step == STEP_PUT && !probe_meets_older(one);
+    one->has_session = one->step == STEP_PUT ? one->call.request.want_token : one->has_session;
     one->call.request.timeout_ms = CALL_MS;
     one->call.request.by_prefix = one->asks_all && one->call.request.op == OP_WATCH;
     one->call.request.shard = !one->asks_all && one->step == STEP_SCAN ? one->shard : 0;
