@@ -143,5 +143,5 @@ before=$(commits)
 "$BIN/dkvctl" -e "$ENDPOINTS" -q bench --protocol resp --clients 1 --pipeline 64 --value-size 256K --keys 8 --seconds 600 &
 OTHERS+=("$!")
 wait_until 60 "200 MiB to be written" commits_passed "$((before + 800))"
-peak=$(awk '$1 == "VmHWM:" { print int($2 / 1024) }' "/proc/$!/status")
+peak=$(($(memory_of "$!" VmHWM) / 1024))
 ((peak < 100)) || fail "$peak MiB for 16 in flight"

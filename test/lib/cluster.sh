@@ -382,11 +382,14 @@ shard_table() {
 commits() { shard_table | awk '{ sum += $3 } END { print sum }'; }
 commits_passed() { (($(commits) > $1)); } # N
 
+# What a process has resident, or had at most, in KiB.
+memory_of() { awk -v field="$2:" '$1 == field { print $2 }' "/proc/$1/status"; } # PID VmRSS|VmHWM
+
 # The most that one of these nodes had resident since memory_reset, in KiB.
 memory_peak() { # NAME...
     local name
     for name in "$@"; do
-        sed -nE 's/^VmHWM:[^0-9]*([0-9]+) kB$/\1/p' "/proc/${PIDS[$name]}/status"
+        memory_of "${PIDS[$name]}" VmHWM
     done | sort -n | tail -n 1
 }
 memory_reset() { # NAME...
