@@ -30,7 +30,7 @@ void value_put_json(struct slice value, struct buf *out)
 {
     struct slice text;
     if (value_is_json(value, &text)) {
-        buf_put(out, text);
+        json_text_compact(text, out); /* somebody may have stored it as bytes */
     } else {
         json_text_put(value, out);
     }

@@ -27,7 +27,7 @@ static inline struct slice value_unmarked(struct slice value)
  * none, or not alone. DKV_NO_MEMORY. */
 dkv_err value_from_json(struct slice text, struct buf *out) MUST_CHECK;
 
-/* The JSON of a value. */
+/* The JSON of a value, in one line. */
 void value_put_json(struct slice value, struct buf *out);
 
 #endif

@@ -91,7 +91,7 @@ static void http_try_json(struct slice text)
     }
     struct buf shown = {0};
     value_put_json(text, &shown); /* as bytes that somebody stored */
-    ensure(http_is_json(buf_slice(&shown)));
+    ensure(http_is_json(buf_slice(&shown)) && memchr(shown.data, '\n', shown.len) == NULL);
     buf_fini(&shown);
 }
 

@@ -252,6 +252,16 @@ START_TEST(a_value_comes_back_as_what_it_was)
 }
 END_TEST
 
+/* Any door takes such bytes, and an event of a watch over HTTP is one line. */
+START_TEST(a_value_is_shown_in_one_line)
+{
+    struct buf shown = {0};
+    value_put_json(slice_str("{\"a b\":\r\n\n1}" MARK), &shown);
+    ck_assert_str_eq(buf_text(&shown), "{\"a b\":1}");
+    buf_fini(&shown);
+}
+END_TEST
+
 Suite *json_text_suite(void)
 {
     Suite *s = suite_create("json text");
@@ -264,6 +274,7 @@ Suite *json_text_suite(void)
     tcase_add_test(t, members_and_items_come_in_their_order);
     tcase_add_loop_test(t, bytes_are_a_string_or_base64, 0, sizeof strings / sizeof strings[0]);
     tcase_add_loop_test(t, a_value_comes_back_as_what_it_was, 0, sizeof values / sizeof values[0]);
+    tcase_add_test(t, a_value_is_shown_in_one_line);
     suite_add_tcase(s, t);
     return s;
 }
