@@ -73,6 +73,9 @@ static int backup_file_judge(const struct backup_file *f, const struct archive_r
 
 int backup_file_read(struct backup_file *f, struct archive_reader *r, bool first)
 {
+    if (!first && lseek(f->fd, 0, SEEK_SET) != 0) {
+        return backup_file_fail(f);
+    }
     struct progress progress = {0};
     struct stat st;
     struct buf bytes = {0};

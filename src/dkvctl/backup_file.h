@@ -17,7 +17,7 @@ struct backup_file {
  * it in any case. */
 int backup_file_open(struct backup_file *f);
 
-/* Read it from where it is to its end. With a reader for the first time a progress line is shown. */
+/* Read it to its end: the first time from where it is, with a progress line, later from its beginning. */
 int backup_file_read(struct backup_file *f, struct archive_reader *r, bool first);
 void backup_file_close(struct backup_file *f);
 

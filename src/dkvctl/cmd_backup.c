@@ -263,9 +263,8 @@ int cmd_backup(struct ctl *ctl, int argc, char **argv)
     if (code == 0) {
         backup_tell(&b);
         backup_warn(ctl);
-    } else if (b.file.out != NULL && !b.file.reader_left) {
-        out_error("backup: there is none; %s",
-                  outfile_is_untouched(&b.file) ? "the file is as it was" : "what was written is not whole");
+    } else if (outfile_what_is_left(&b.file) != NULL) {
+        out_error("backup: there is none; %s", outfile_what_is_left(&b.file));
     }
     outfile_close(&b.file);
     archive_writer_free(b.archive);

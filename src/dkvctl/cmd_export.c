@@ -125,9 +125,8 @@ static int export_run(struct export *x)
     progress_wipe(&x->progress);
     if (code == 0) {
         export_print(x);
-    } else if (!x->file.reader_left) {
-        out_error("export: stopped after %" PRIu64 " keys; %s", x->keys,
-                  outfile_is_untouched(&x->file) ? "the file is as it was" : "what was written is not whole");
+    } else if (outfile_what_is_left(&x->file) != NULL) {
+        out_error("export: stopped after %" PRIu64 " keys; %s", x->keys, outfile_what_is_left(&x->file));
     }
     return code;
 }

@@ -260,7 +260,7 @@ static int restore_run(struct restore *r)
         code = restore_look(r);
         code = code == CTL_GO ? 0 : code;
     }
-    if (code == 0 && lseek(r->file.fd, 0, SEEK_SET) == 0) {
+    if (code == 0) {
         r->keys = backup_keys(archive_found(first));
         code = restore_put_all(r, archive_found(first));
         restore_tell(r, code);

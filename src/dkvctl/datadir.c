@@ -28,17 +28,17 @@ int datadir_open(const char *what, struct net *net, const char *dir, const char 
     struct buf why = {0};
     int code = 0;
     buf_printf(&path, "%s/%s", dir, name);
-    int number = buf_ok(&path) ? datadir_look(buf_text(&path)) : ENOMEM; /* opening it would make it */
+    int number = buf_ok(&path) ? datadir_look(buf_text(&path)) : ENOMEM;
     if (number == ENOMEM) {
         code = out_no_memory();
-    } else if (number == EACCES) {
-        out_error("%s: %s: %s", what, dir, strerror(number));
-        code = 1;
-    } else if (number != 0) {
+    } else if (number == ENOENT || number == ENOTDIR) {
         out_error("%s: %s is no data directory of a node: it has no folder %s", what, dir, name);
         code = CTL_EXIT_MISSING;
+    } else if (number != 0) {
+        out_error("%s: %s: %s", what, dir, strerror(number));
+        code = 1;
     } else {
-        dkv_err err = net_disk_open(net, buf_text(&path), out, &why);
+        dkv_err err = net_disk_open_to_read(net, buf_text(&path), out, &why);
         if (err != DKV_OK) {
             out_error("%s: %s", what, out_reason(&why, err));
         }

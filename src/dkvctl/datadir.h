@@ -8,7 +8,7 @@ struct disk;
 struct lockfile;
 struct net;
 
-/* Open its folder of that name, which has to be there. */
+/* Open its folder of that name, which has to be there, to read it. */
 int datadir_open(const char *what, struct net *net, const char *dir, const char *name, struct disk **out);
 
 /* Keep every dkvd away from it until the lock is dropped. */

@@ -22,7 +22,10 @@ static int outfile_refuse(struct outfile *f)
     struct buf shown = {0};
     text_escape(slice_str(strcmp(f->path, "-") == 0 ? "standard output" : f->path), 200, &shown);
     f->reader_left = number == EPIPE;
-    if (!f->reader_left) {
+    if (f->published) {
+        out_error("%s: %s is whole, but a power failure may still take it: %s", f->what, buf_text(&shown),
+                  strerror(number));
+    } else if (!f->reader_left) {
         out_error("%s: cannot write %s: %s", f->what, buf_text(&shown), strerror(number));
     }
     buf_fini(&shown);
@@ -60,7 +63,7 @@ static int outfile_make(struct outfile *f, mode_t mode)
     return fd;
 }
 
-/* What is there under the name; false: nothing. A link to a file stays, and the file is what is replaced. */
+/* What is there under the name; false: errno says why not. A link to a file stays, and the file is what is replaced. */
 static bool outfile_look(struct outfile *f, struct stat *st)
 {
     snprintf(f->target, sizeof f->target, "%s", f->path);
@@ -109,6 +112,9 @@ int outfile_open(struct outfile *f)
         return outfile_take(f, fcntl(given, F_DUPFD_CLOEXEC, 0));
     }
     bool there = outfile_look(f, &st);
+    if (!there && errno != ENOENT) {
+        return outfile_refuse(f);
+    }
     bool in_place = there && !S_ISREG(st.st_mode);
     unsigned tag = 0; /* not the pid, which is 1 in every container */
     if (getrandom(&tag, sizeof tag, 0) < 0) {
@@ -156,11 +162,12 @@ int outfile_flush(struct outfile *f)
     return fflush(f->out) == 0 ? 0 : outfile_refuse(f);
 }
 
-/* The name takes effect with the folder's sync, or, if that may not be read, with its file system's. */
+/* The name takes effect with the folder's sync, or, if that may not be read, with its file system's. Some
+ * know no such sync. */
 static bool outfile_sync_folder(const struct outfile *f)
 {
     int fd = outfile_folder(f, O_RDONLY | O_DIRECTORY, 0);
-    bool synced = fd >= 0 ? fsync(fd) == 0 : syncfs(fileno(f->out)) == 0;
+    bool synced = fd >= 0 ? fsync(fd) == 0 || errno == EINVAL : syncfs(fileno(f->out)) == 0;
     int number = errno;
     if (fd >= 0) {
         close(fd);
@@ -181,7 +188,7 @@ static bool outfile_publish(struct outfile *f)
         return false;
     }
     f->named = false;
-    f->fresh[0] = '\0';
+    f->published = true;
     return outfile_sync_folder(f);
 }
 
@@ -202,7 +209,10 @@ void outfile_close(struct outfile *f)
     }
 }
 
-bool outfile_is_untouched(const struct outfile *f)
+const char *outfile_what_is_left(const struct outfile *f)
 {
-    return f->fresh[0] != '\0';
+    if (f->out == NULL || f->reader_left || f->published) {
+        return NULL;
+    }
+    return f->fresh[0] != '\0' ? "the file is as it was" : "what was written is not whole";
 }

@@ -18,11 +18,12 @@ struct outfile {
     const char *what;      /* in: the command, for messages */
     const char *path;      /* in: "-": standard output */
     mode_t mode;           /* in: of a new file, before the umask; one that is replaced keeps its own */
-    bool reader_left;      /* out: of standard output; that is no news, and nothing was said */
     FILE *out;             /* private, as what follows */
     char target[PATH_MAX]; /* path, or where it leads if it is a link to a file */
     char fresh[PATH_MAX];  /* its name until it is whole; empty: it is written in place */
     bool named;            /* it has that name already */
+    bool published;        /* it is whole, and has the name of the target */
+    bool reader_left;      /* of standard output; that is no news, and nothing was said */
     size_t waiting;        /* bytes that the disk was not asked for yet */
 };
 
@@ -34,7 +35,7 @@ int outfile_flush(struct outfile *f);  /* to the kernel */
 int outfile_finish(struct outfile *f); /* all of it durable, then the name */
 void outfile_close(struct outfile *f);
 
-/* Nothing is there under the name that was not before. */
-bool outfile_is_untouched(const struct outfile *f);
+/* For a command that has failed: what is under the name now, as words. NULL: there is no more to say. */
+const char *outfile_what_is_left(const struct outfile *f);
 
 #endif

@@ -107,10 +107,11 @@ static const char *apply_path(const char *folder, const char *suffix, struct buf
     return buf_ok(out) ? (const char *)out->data : NULL;
 }
 
-static int apply_open_one(struct apply *a, const char *folder, const char *suffix, struct disk **out)
+/* The snapshots of the directory that is being made of that folder. */
+static int apply_open_files(struct apply *a, const char *folder, struct disk **out)
 {
     struct buf path = {0};
-    const char *name = apply_path(folder, suffix, &path);
+    const char *name = apply_path(folder, APPLY_MAKING "/snapshots", &path);
     dkv_err err = name == NULL ? DKV_NO_MEMORY : net_disk_open(a->net, name, out, &a->why);
     buf_fini(&path);
     return err == DKV_OK ? 0 : apply_fails(a, folder, err);
@@ -159,16 +160,16 @@ static int apply_open(struct apply *a)
     int code = 0;
     for (size_t i = 0; code == 0 && i < a->plan->n; i++) {
         uint32_t node = apply_node(a, i);
-        code = apply_open_one(a, a->folders[i], "/journal", &a->sources[i].journal);
+        code = datadir_open("recover", a->net, a->folders[i], "journal", &a->sources[i].journal);
         if (code == 0) {
-            code = apply_open_one(a, a->folders[i], "/snapshots", &a->sources[i].files);
+            code = datadir_open("recover", a->net, a->folders[i], "snapshots", &a->sources[i].files);
         }
         if (code == 0 && node != 0) {
             code = apply_make(a->folders[i]);
             a->is_making[i] = code == 0;
         }
         if (code == 0 && node != 0) {
-            code = apply_open_one(a, a->folders[i], APPLY_MAKING "/snapshots", &a->files[node - 1]);
+            code = apply_open_files(a, a->folders[i], &a->files[node - 1]);
         }
     }
     return code;

@@ -28,6 +28,7 @@ struct net_disk {
     struct disk disk; /* first */
     struct net *net;
     int dir;
+    int access;        /* to its files: O_RDWR or O_RDONLY */
     bool counts_links; /* its file system does so for directories, not every one does */
     uint8_t *zeroes;
 
@@ -116,14 +117,10 @@ static bool disk_is_linked(int fd)
     return statx(fd, "", AT_EMPTY_PATH, STATX_NLINK, &st) < 0 || st.stx_nlink > 0;
 }
 
-static dkv_err disk_open_regular(int dir, const char *name, int *out)
+static dkv_err disk_open_regular(const struct net_disk *d, const char *name, int *out)
 {
     /* O_NONBLOCK: a pipe put in the file's place must not hang the start. */
-    int flags = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
-    int fd = disk_openat(dir, name, O_RDWR | flags, 0);
-    if (fd < 0 && errno == EROFS) {
-        fd = disk_openat(dir, name, O_RDONLY | flags, 0); /* for dkvctl, which only reads */
-    }
+    int fd = disk_openat(d->dir, name, d->access | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0);
     if (fd < 0) {
         return errno == ENOENT ? DKV_NOT_FOUND : disk_error("open", name, errno);
     }
@@ -159,7 +156,7 @@ static dkv_err disk_open(struct disk *disk, const char *name, struct disk_file *
     if (f == NULL) {
         return DKV_NO_MEMORY;
     }
-    dkv_err err = disk_open_regular(disk_of(disk)->dir, name, &f->fd);
+    dkv_err err = disk_open_regular(disk_of(disk), name, &f->fd);
     if (err != DKV_OK) {
         mem_free(f);
         return err;
@@ -483,31 +480,32 @@ static const struct disk_ops disk_ops = {
     .close = disk_close_file,
 };
 
-/* A file system that an error has made read-only refuses even this. Its names stay as they are, and who only
- * reads there, as dkvctl recover does, must not fail. */
-static bool disk_sync_names(int dir)
+/* Below 0: why says what failed. */
+static int disk_open_dir(const char *path, struct buf *why)
 {
-    return fsync(dir) == 0 || errno == EROFS;
+    int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0) {
+        buf_printf(why, "cannot open the directory %s: %s", path, strerror(errno));
+    }
+    return dir;
 }
 
-/* The directory, made if missing, with its name and those in it durable. Below 0: errno and why say what
- * failed. */
-static int disk_open_dir(const char *path, struct buf *why)
+/* The same, made if missing, with its name and those in it durable. */
+static int disk_make_dir(const char *path, struct buf *why)
 {
     if (mkdir(path, 0700) != 0 && errno != EEXIST) {
         buf_printf(why, "cannot make the directory %s: %s", path, strerror(errno));
         return -1;
     }
-    int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int dir = disk_open_dir(path, why);
     if (dir < 0) {
-        buf_printf(why, "cannot open the directory %s: %s", path, strerror(errno));
         return -1;
     }
-    /* Whoever made it may have ended before this. The parent may be closed to us, or know no syncs. */
+    /* Whoever made it may have ended before this. The parent may be closed to us, read-only, or know no
+     * syncs. */
     int parent = openat(dir, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool durable =
-        parent < 0 ? syncfs(dir) == 0 || errno == EROFS : disk_sync_names(parent) || errno == EINVAL;
-    durable = durable && disk_sync_names(dir);
+    bool durable = parent < 0 ? syncfs(dir) == 0 : fsync(parent) == 0 || errno == EROFS || errno == EINVAL;
+    durable = durable && fsync(dir) == 0;
     if (!durable) {
         buf_printf(why, "cannot make the names of %s durable: %s", path, strerror(errno));
     }
@@ -523,7 +521,7 @@ static int disk_open_dir(const char *path, struct buf *why)
 
 dkv_err net_sync_directory(const char *path, struct buf *why)
 {
-    int dir = disk_open_dir(path, why);
+    int dir = disk_make_dir(path, why);
     if (dir < 0) {
         return DKV_IO;
     }
@@ -531,7 +529,7 @@ dkv_err net_sync_directory(const char *path, struct buf *why)
     return DKV_OK;
 }
 
-dkv_err net_disk_open(struct net *n, const char *path, struct disk **out, struct buf *why)
+static dkv_err disk_new(struct net *n, const char *path, int access, struct disk **out, struct buf *why)
 {
     struct net_disk *d = mem_zalloc(1, sizeof *d);
     if (d == NULL) {
@@ -539,9 +537,12 @@ dkv_err net_disk_open(struct net *n, const char *path, struct disk **out, struct
     }
     d->disk = (struct disk){.ops = &disk_ops, .page_bytes = (size_t)sysconf(_SC_PAGESIZE)};
     d->net = n;
+    d->access = access;
     d->work.data = d;
     d->zeroes = mem_zalloc(1, DISK_ZEROES);
-    d->dir = d->zeroes == NULL ? -1 : disk_open_dir(path, why);
+    d->dir = d->zeroes == NULL    ? -1
+             : access == O_RDONLY ? disk_open_dir(path, why)
+                                  : disk_make_dir(path, why);
     if (d->dir < 0) {
         dkv_err err = d->zeroes == NULL ? DKV_NO_MEMORY : DKV_IO;
         mem_free(d->zeroes);
@@ -551,6 +552,16 @@ dkv_err net_disk_open(struct net *n, const char *path, struct disk **out, struct
     d->counts_links = disk_is_linked(d->dir);
     *out = &d->disk;
     return DKV_OK;
+}
+
+dkv_err net_disk_open(struct net *n, const char *path, struct disk **out, struct buf *why)
+{
+    return disk_new(n, path, O_RDWR, out, why);
+}
+
+dkv_err net_disk_open_to_read(struct net *n, const char *path, struct disk **out, struct buf *why)
+{
+    return disk_new(n, path, O_RDONLY, out, why);
 }
 
 void net_disk_close(struct disk *disk)

@@ -95,6 +95,9 @@ dkv_err net_sync_directory(const char *path, struct buf *why) MUST_CHECK;
 /* The file seam on a directory, made with mode 0700 if missing. Writes are pwrite + fdatasync on the thread
  * pool. DKV_IO: why says what failed. */
 dkv_err net_disk_open(struct net *n, const char *path, struct disk **out, struct buf *why) MUST_CHECK;
+
+/* The same for one who only reads: nothing is made or synced, and no file needs to be writable. */
+dkv_err net_disk_open_to_read(struct net *n, const char *path, struct disk **out, struct buf *why) MUST_CHECK;
 void net_disk_close(struct disk *d); /* no request may be pending, no file open */
 
 /* The seam to the thread pool; lives as long as n. net_run() does not return before every job submitted, also

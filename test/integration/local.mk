@@ -19,6 +19,7 @@ integration_tests = \
 	test/integration/damaged-journal.sh \
 	test/integration/data-commands.sh \
 	test/integration/defrag.sh \
+	test/integration/failed-calls.sh \
 	test/integration/failed-disk.sh \
 	test/integration/docs-pages.sh \
 	test/integration/drift.sh \

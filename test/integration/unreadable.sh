@@ -48,6 +48,12 @@ expect 1 bound "$DIR/dkvctl" log dump "$DIR/n1"
 chmod 700 "$DIR/n1"
 say "log dump does not take a directory that it may not read for an empty one"
 
+chmod -R a-w "$DIR/n1"
+expect 0 bound "$DIR/dkvctl" log dump "$DIR/n1"
+expect 0 bound "$DIR/dkvctl" recover --plan "$DIR/n1"
+chmod -R u+w "$DIR/n1"
+say "log dump and recover read a copy that may not be written"
+
 small_files() { (ulimit -f 1000 && start "$1"); }
 mkdir "$DIR/small"
 [[ $(id -u) != 0 ]] || chown 65534:65534 "$DIR/small"
