@@ -75,6 +75,7 @@ int cmd_leader_list(struct ctl *ctl, int argc, char **argv)
         leader_print(ctl, &s);
         code = 0;
     }
+    session_note_silence(ctl, "leader list", &s);
     status_view_fini(&s);
     return code;
 }

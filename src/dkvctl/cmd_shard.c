@@ -44,6 +44,7 @@ int cmd_shard_list(struct ctl *ctl, int argc, char **argv)
     } else {
         shard_list_table(ctl, &s);
     }
+    session_note_silence(ctl, "shard list", &s);
     status_view_fini(&s);
     return code;
 }
@@ -121,6 +122,7 @@ int cmd_shard_show(struct ctl *ctl, int argc, char **argv)
         code = out_failed("shard show", &rep);
     } else if (status_view_find(&s, shard, &v)) {
         shard_show(ctl, &v);
+        session_note_silence(ctl, "shard show", &s);
     } else {
         out_error("shard show: there is no shard %u", (unsigned)shard);
         code = CTL_EXIT_MISSING;

@@ -75,20 +75,6 @@ static void status_print(const struct ctl *ctl, const struct status_view *s)
     status_print_disks(s);
 }
 
-/* A node that is cut off finds no leaders, however well the others are. */
-static void status_note_silence(const struct ctl *ctl, const struct status_view *s)
-{
-    uint32_t heard = 0;
-    if (pack_get_array(s->nodes, &heard) && heard <= s->node_count / 2) {
-        struct buf asked = {0};
-        out_put_detail(s->node, &asked);
-        out_note(ctl,
-                 "status: %s hears %" PRIu32 " of %" PRIu64 " nodes; if it is cut off, others know better",
-                 buf_text(&asked), heard, s->node_count);
-        buf_fini(&asked);
-    }
-}
-
 static int status_once(struct ctl *ctl, struct status_view *s)
 {
     struct reply rep;
@@ -97,7 +83,7 @@ static int status_once(struct ctl *ctl, struct status_view *s)
         return out_failed("status", &rep);
     }
     status_print(ctl, s);
-    status_note_silence(ctl, s);
+    session_note_silence(ctl, "status", s);
     return 0;
 }
 

@@ -17,6 +17,7 @@
 #include "proto/shard_view.h"
 #include "topo/map.h"
 
+#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/signalfd.h>
@@ -305,6 +306,18 @@ dkv_err session_status(struct ctl *ctl, struct status_view *s, struct reply *rep
         rep->err = status_view_read(s, rep);
     }
     return rep->err;
+}
+
+void session_note_silence(const struct ctl *ctl, const char *what, const struct status_view *s)
+{
+    uint32_t heard = 0;
+    if (pack_get_array(s->nodes, &heard) && heard <= s->node_count / 2) {
+        struct buf asked = {0};
+        out_put_detail(s->node, &asked);
+        out_note(ctl, "%s: %s hears %" PRIu32 " of %" PRIu64 " nodes; if it is cut off, others know better",
+                 what, buf_text(&asked), heard, s->node_count);
+        buf_fini(&asked);
+    }
 }
 
 dkv_err session_members(struct ctl *ctl, struct pack_doc *doc, struct member_list *list, struct reply *rep)

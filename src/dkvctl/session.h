@@ -28,6 +28,10 @@ bool session_has_sent(const struct ctl *ctl);
  * and has to be finished in any case. Returns rep->err. */
 dkv_err session_status(struct ctl *ctl, struct status_view *s, struct reply *rep);
 
+/* After a status was shown: say so if its node hears no majority, for then it finds no leaders, however well
+ * the others are. Nothing for one that could not be had. */
+void session_note_silence(const struct ctl *ctl, const char *what, const struct status_view *s);
+
 /* Ask for the nodes; the list points into an answer parsed with doc (NULL: no memory), and lives until the
  * session's next call. Returns rep->err. */
 dkv_err session_members(struct ctl *ctl, struct pack_doc *doc, struct member_list *list, struct reply *rep);

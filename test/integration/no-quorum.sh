@@ -39,8 +39,11 @@ say "health says so with exit 9, and so does the log; who is missing is in every
 expect 9 ctl_at "$survivor" -t 2s health
 missing='(missing: n1, n3)'
 [[ $OUT == "not healthy: only 1 of 3 nodes can be reached $missing" ]] || fail "health says: $OUT"
-expect 0 ctl_at "$survivor" status
-[[ $ERR == *"n2 hears 1 of 3 nodes; if it is cut off"* ]] || fail "status says: $ERR"
+for command in status 'shard list' 'shard show 1' 'leader list'; do
+    # shellcheck disable=SC2086  # its words
+    expect 0 ctl_at "$survivor" $command
+    [[ $ERR == *"n2 hears 1 of 3 nodes; if it is cut off"* ]] || fail "$command says: $ERR"
+done
 expect 5 ctl_at "$survivor" -t 1s put "$key" after
 [[ $ERR == *"no leader that can be reached $missing"* ]] || fail "the refusal says: $ERR"
 complaints() { grep -cF "event=unhealthy reason=\"only 1 of 3 nodes can be reached $missing\"" "$DIR/$survivor.log"; }
