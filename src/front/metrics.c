@@ -322,6 +322,8 @@ static void metrics_node(struct page *p)
                 "Snapshots until their mark was durable: taken here, or received and installed.");
     page_durations(p, "dkv_snapshot_duration_seconds", ",op=\"take\"", &s.snapshots->taking);
     page_durations(p, "dkv_snapshot_duration_seconds", ",op=\"install\"", &s.snapshots->installing);
+    page_single(p, "dkv_snapshots_pending", "gauge",
+                "Snapshots, and the map, that are still to be read back or written.", s.files_pending);
     metrics_links(p, "dkv_peer_up", "1: this node has a link to that one, and hears from it.", link_is_up);
     metrics_links(p, "dkv_peer_backlog_bytes", "What waits here for room on the link to that node.",
                   link_backlog);

@@ -14,6 +14,7 @@
 
 #include "base/crc32c.h"
 #include "base/limits.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/reader.h"
 
@@ -28,6 +29,7 @@ struct maps {
     struct map *current;
     struct buf bytes; /* current, encoded */
     bool lacks_file;  /* there was none at the start */
+    bool doubts_file; /* it was asked for again, and not written since */
 
     struct map *next;  /* to be written after writing; NULL: none */
     bool lacks_room;   /* the disk had none for the last one that was tried: next waits */
@@ -35,6 +37,7 @@ struct maps {
 
     struct job job;
     struct map *writing; /* NULL: no job is on its way */
+    bool again;          /* it is the current one, once more */
     struct buf file;     /* what the job writes: the map behind the file's head */
     dkv_err result;      /* of the job */
 
@@ -158,7 +161,7 @@ static void maps_explain(const struct maps *m, dkv_err err, struct buf *why)
     case DKV_CORRUPT:
         buf_printf(why,
                    "the file %s is damaged; bring the node back with: dkvctl member replace %s; if no other "
-                   "node has its data, remove that file and start again",
+                   "node has its data, move that file away and start again",
                    MAPS_FILE, m->config.name);
         break;
     case DKV_LOCKED:
@@ -298,13 +301,28 @@ static void maps_put_back(struct maps *m)
     m->lacks_room = true;
 }
 
+/* Nothing waits for it, so a failure ends nothing: what is in memory may be the only copy. */
+static void maps_end_again(struct maps *m, dkv_err err)
+{
+    if (err != DKV_OK) {
+        log_warn("event=map_not_written err=\"%s\"", err_text(err));
+    }
+    map_free(m->writing);
+    m->writing = NULL;
+    m->again = false;
+    maps_begin(m);
+}
+
 static void maps_done(struct job *job)
 {
     struct maps *m = CONTAINER(job, struct maps, job);
+    m->doubts_file = m->doubts_file && m->result != DKV_OK;
     if (m->closing) {
         map_free(m->writing);
         m->writing = NULL;
         m->close_cb(m->close_ctx);
+    } else if (m->again) {
+        maps_end_again(m, m->result);
     } else if (m->result == DKV_NO_SPACE) {
         maps_put_back(m);
     } else if (m->result != DKV_OK) {
@@ -317,6 +335,16 @@ static void maps_done(struct job *job)
     }
 }
 
+static dkv_err maps_submit(struct maps *m)
+{
+    dkv_err err = maps_encode(m->writing, &m->file);
+    if (err == DKV_OK) {
+        m->job = (struct job){.work = maps_work, .done = maps_done};
+        m->config.jobs->ops->submit(m->config.jobs, &m->job);
+    }
+    return err;
+}
+
 /* Write what is next, unless something is being written or the owner closed meanwhile. */
 static void maps_begin(struct maps *m)
 {
@@ -325,15 +353,31 @@ static void maps_begin(struct maps *m)
     }
     m->writing = m->next;
     m->next = NULL;
-    dkv_err err = maps_encode(m->writing, &m->file);
+    dkv_err err = maps_submit(m);
     if (err != DKV_OK) {
         map_free(m->writing);
         m->writing = NULL;
         m->config.on_failure(m->config.ctx, err);
+    }
+}
+
+void maps_write_again(struct maps *m)
+{
+    m->doubts_file = true;
+    if (m->next != NULL || m->writing != NULL || m->closing) {
         return;
     }
-    m->job = (struct job){.work = maps_work, .done = maps_done};
-    m->config.jobs->ops->submit(m->config.jobs, &m->job);
+    m->again = true;
+    m->writing = map_copy(m->current);
+    dkv_err err = m->writing == NULL ? DKV_NO_MEMORY : maps_submit(m);
+    if (err != DKV_OK) {
+        maps_end_again(m, err);
+    }
+}
+
+bool maps_doubt_file(const struct maps *m)
+{
+    return m->doubts_file;
 }
 
 /* The newest that is current or on its way there. */

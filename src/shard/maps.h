@@ -64,6 +64,11 @@ struct slice maps_bytes(const struct maps *m);        /* the same, encoded */
  * one), DKV_NO_MEMORY. */
 dkv_err maps_offer(struct maps *m, struct slice encoded, bool decided) MUST_CHECK;
 
+/* Write the file once more, for it may be lost or damaged; it is in doubt until it has been written. A failure
+ * is logged, and not tried again. */
+void maps_write_again(struct maps *m);
+bool maps_doubt_file(const struct maps *m);
+
 /* Of each loop turn. A map that the disk had no room for is written later, and until then the former one is
  * the current one. */
 void maps_turn(struct maps *m, uint64_t now_ms);

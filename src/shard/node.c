@@ -384,6 +384,7 @@ void node_snapshot_all(struct node *n)
 {
     if (n->state == NODE_VOTING) {
         snapshots_demand_all(n->snapshots);
+        maps_write_again(n->maps);
     }
 }
 

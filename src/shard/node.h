@@ -117,7 +117,7 @@ void node_close(struct node *n, void (*cb)(void *ctx), void *ctx);
 void node_abandon(struct node *n, void (*cb)(void *ctx), void *ctx);
 
 /* Take snapshots now: of the replica here of one shard, or of all. Where there is nothing new to take, the
- * last file is read back, and written anew if it is missing or damaged. */
+ * last file is read back, and written anew if it is missing or damaged. With all, so is the map. */
 void node_snapshot_now(struct node *n, uint32_t shard);
 void node_snapshot_all(struct node *n);
 

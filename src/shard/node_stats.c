@@ -12,6 +12,7 @@ void node_stats(const struct node *n, struct node_stats *out)
         .drift = &n->drifts->counts,
         .without_leader = &n->without_leader,
         .moved_bytes = n->moved_bytes,
+        .files_pending = snapshots_pending(n->snapshots) + maps_doubt_file(n->maps),
     };
 }
 

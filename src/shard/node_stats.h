@@ -14,6 +14,7 @@ struct node_stats {
     const struct drift_counts *drift;
     const struct durations *without_leader; /* of all replicas here (leadership.h) */
     uint64_t moved_bytes; /* received for replicas that a change of the map brought here, until they voted */
+    uint32_t files_pending; /* snapshots, and the map, that are still to be read back or written */
 };
 void node_stats(const struct node *n, struct node_stats *out);
 

@@ -337,6 +337,16 @@ void snapshots_demand_all(struct snapshots *s)
     }
 }
 
+uint32_t snapshots_pending(const struct snapshots *s)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < s->groups; i++) {
+        bool is_read = s->marked[i].unscrubbed || (s->scrub.busy && s->scrub.id.group == i);
+        n += is_read || s->marked[i].suspect || s->asked[i] != 0 || take_has(s, i);
+    }
+    return n;
+}
+
 /* How many applied entries are kept whole. A follower that lacks one of the others gets the whole state, and
  * until then a shard may be without a quorum: so the larger the state, the more. */
 static uint64_t snapshots_spare(const struct snapshots *s, struct replica *r)

@@ -70,6 +70,9 @@ void snapshots_ask(struct snapshots *s, uint32_t group);
 void snapshots_demand(struct snapshots *s, uint32_t group);
 void snapshots_demand_all(struct snapshots *s);
 
+/* Groups whose file is asked for, being written, to be read back, or suspect. */
+uint32_t snapshots_pending(const struct snapshots *s);
+
 /* Unless those of a group find no room, or fail or cannot be read again and again. */
 bool snapshots_are_well(const struct snapshots *s);
 

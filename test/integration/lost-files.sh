@@ -56,7 +56,7 @@ expect_out Augsburg ctl get city
 say "a damaged map is no loss, and it says so"
 node_stop n1
 echo rubbish >"$DIR/n1/snapshots/map"
-refuses_with 'remove that file'
+refuses_with 'move that file away'
 rm "$DIR/n1/snapshots/map"
 node_start n1
 cluster_wait_ready
@@ -70,6 +70,26 @@ rm "$DIR"/n1/snapshots/*.snap
 expect 0 ctl snapshot
 wait_until 10 "both once more" has_taken 4
 node_stop n1
+node_start n1
+cluster_wait_ready
+expect_out Augsburg ctl get city
+
+say "the node tells what is still to be written, the map too; if that fails it goes on, for it may have the only copy"
+is_pending() { [[ $(ctl metrics | awk '/^dkv_snapshots_pending/ { print $NF }') == "$1" ]]; }
+expect 0 ctl snapshot
+wait_until 10 "nothing to be pending" is_pending 0
+has_three_files() { files=("$DIR"/n1/snapshots/*) && ((${#files[@]} == 3)); }
+wait_until 10 "former snapshots to be removed" has_three_files
+rm "${files[@]}"
+mkdir "${files[@]}" # they are in the way
+expect 0 ctl snapshot
+wait_until 10 "two snapshots and the map to be pending" is_pending 3
+wait_until 10 "the map to fail" grep -q event=map_not_written "$DIR/n1.log"
+rmdir "${files[@]}"
+expect 0 ctl snapshot
+wait_until 30 "nothing to be pending" is_pending 0
+[[ -s $DIR/n1/snapshots/map ]] || fail "the map was not written"
+node_kill n1
 node_start n1
 cluster_wait_ready
 expect_out Augsburg ctl get city

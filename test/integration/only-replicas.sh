@@ -30,7 +30,7 @@ expect_out OK ctl put "${tagged}a" 1
 expect_out "${tagged}a" ctl scan "$tagged" --keys-only
 expect_out 1 ctl delete --prefix "$tagged" --yes
 echo rubbish >"$DIR/n2/snapshots/map"
-refuses_with 'if no other node has its data, remove that file'
+refuses_with 'if no other node has its data, move that file away'
 rm "$DIR/n2/snapshots/map"
 node_start n2
 has_all
