@@ -134,6 +134,17 @@ static void args_put_stranger(const struct arg_set *set, struct slice variable, 
     buf_put_u8(out, '\n');
 }
 
+/* The flags of all commands may be in the set, and so several of one name. */
+static bool args_reads_variable(const struct arg_set *set, const char *name)
+{
+    for (size_t i = 0; i < set->n; i++) {
+        if (!set->rows[i].no_env && strcmp(name, set->rows[i].name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void args_put_strangers(const struct arg_set *set, size_t max, struct buf *out)
 {
     struct slice prefix = slice_str(set->env_prefix);
@@ -145,8 +156,7 @@ void args_put_strangers(const struct arg_set *set, size_t max, struct buf *out)
             continue;
         }
         bool short_enough = args_unmake_env_name(variable, prefix.len, name, sizeof name);
-        const struct arg *row = short_enough ? args_find(set, slice_str(name)) : NULL;
-        if (row == NULL || row->no_env) {
+        if (!short_enough || !args_reads_variable(set, name)) {
             args_put_stranger(set, variable, name, out);
             found++;
         }

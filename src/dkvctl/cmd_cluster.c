@@ -494,6 +494,13 @@ static int up_check_flags(const struct up *u, int n, char **flags)
             return ctl_usage_error(u->ctl, "%.*s cannot stand behind --; use %s before it",
                                    (int)strcspn(flags[i], "="), flags[i], own);
         }
+        const char *file = strncmp(flags[i], "--config=", 9) == 0           ? flags[i] + 9
+                           : strcmp(flags[i], "--config") == 0 && i + 1 < n ? flags[i + 1]
+                                                                            : "/";
+        if (file[0] != '/') {
+            return ctl_usage_error(u->ctl,
+                                   "--config needs an absolute path: nodes are started again from elsewhere");
+        }
     }
     return CTL_GO;
 }

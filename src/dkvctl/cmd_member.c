@@ -149,7 +149,11 @@ int cmd_member_replace(struct ctl *ctl, int argc, char **argv)
     bool wait = false;
     uint64_t limit_ms = 0;
     const struct arg rows[] = {
-        {.name = "wait", .kind = ARG_SWITCH, .help = "until the node is back with all data", .on = &wait},
+        {.name = "wait",
+         .kind = ARG_SWITCH,
+         .help = "until the node is back with all data",
+         .on = &wait,
+         .no_env = true /* that of lock is a duration */},
         {.name = "wait-limit",
          .kind = ARG_DURATION,
          .value = "D",

@@ -100,7 +100,7 @@ dkv_err local_parse(struct slice text, struct local *out, struct buf *why)
         struct slice line;
         slice_cut(&text, '\n', &line);
         number++;
-        if (local_take_line(out, line) != DKV_OK) {
+        if (line.len > 0 && local_take_line(out, line) != DKV_OK) {
             buf_printf(why, "line %u is no setting", number);
             return DKV_CONFIG;
         }

@@ -100,6 +100,14 @@ static int outfile_take(struct outfile *f, int fd)
     return f->out == NULL ? outfile_refuse(f) : 0;
 }
 
+/* Those of the file that it replaces, as far as this user and the file system can give them. */
+static void outfile_keep_rights(int fd, const struct stat *old)
+{
+    bool is_owned = fchown(fd, old->st_uid, old->st_gid) == 0 || fchown(fd, (uid_t)-1, old->st_gid) == 0;
+    (void)is_owned;
+    (void)fchmod(fd, old->st_mode & 0777);
+}
+
 int outfile_open(struct outfile *f)
 {
     struct stat st;
@@ -131,7 +139,7 @@ int outfile_open(struct outfile *f)
     mode_t mode = there ? st.st_mode & 0777 : f->mode;
     int fd = in_place ? open(f->path, O_WRONLY | O_TRUNC | O_CLOEXEC) : outfile_make(f, mode);
     if (fd >= 0 && there && !in_place) {
-        (void)fchmod(fd, mode); /* what the umask took; not every file system has modes */
+        outfile_keep_rights(fd, &st);
     }
     return outfile_take(f, fd);
 }

@@ -330,6 +330,23 @@ static void apply_tell(const struct apply *a)
     }
 }
 
+/* Who is root here may not be who runs the nodes. That is only told: a way to these folders may be theirs to
+ * change. */
+static void apply_tell_owners(const struct ctl *ctl, const struct apply *a)
+{
+    for (size_t i = 0; i < a->plan->n; i++) {
+        struct buf path = {0};
+        struct stat st;
+        const char *name = apply_path(a->folders[i], APPLY_NEW, &path);
+        if (apply_node(a, i) != 0 && name != NULL && stat(a->folders[i], &st) == 0 &&
+            st.st_uid != geteuid()) {
+            out_note(ctl, "recover: %s is yours alone; for the owner of the old one: chown -R %u:%u", name,
+                     (unsigned)st.st_uid, (unsigned)st.st_gid);
+        }
+        buf_fini(&path);
+    }
+}
+
 static void apply_fini(struct apply *a)
 {
     for (size_t i = 0; i < NODES_MAX; i++) {
@@ -373,6 +390,9 @@ int recover_apply(const struct ctl *ctl, const struct plan *plan, char **folders
         apply_tell_json(a);
     } else if (code == 0) {
         apply_tell(a);
+    }
+    if (code == 0) {
+        apply_tell_owners(ctl, a);
     }
     if (code == 0 && !out_flush()) { /* the other flags follow from the plan */
         out_error("recover: the new directories were made all the same; their --cluster-token is %s",

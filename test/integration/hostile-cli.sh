@@ -41,6 +41,9 @@ done
 expect 2 env DKVCTL_OUTPUT=xml "$BIN/dkvctl" version
 expect 0 env DKVCTL_ENDPOINT=somewhere "$BIN/dkvctl" version
 [[ $ERR == *"did you mean DKVCTL_ENDPOINTS?"* ]] || fail "a variable that means nothing: $ERR"
+expect 0 env DKVCTL_RATE=10 "$BIN/dkvctl" version # of bench; that of backup has no variable
+[[ -z $ERR ]] || fail "a variable of one of two flags with one name: $ERR"
+expect 5 env DKVCTL_WAIT=30s "$BIN/dkvctl" -e "127.0.0.1:$((PORT_BASE + 31))" -t 100ms member replace n1 # it is of lock
 say "wrong flags, words, values and variables: 2"
 
 for arguments in --help -h 'get --help' '--help get' 'get k --help' 'ring --help' 'ring --help locate' 'ring locate -h' \

@@ -35,6 +35,7 @@ chmod +x "$DIR/dkvd"
 expect 1 env DKVD="$DIR/dkvd" "$BIN/dkvctl" cluster up --dir "$here" -n 1 "${ports[@]}"
 [[ -e $here/cluster.conf && $ERR == *'n1 exited with 1'* ]] || fail "the settings are gone: $ERR"
 expect 0 cluster up
+echo >>"$here/cluster.conf" # as an editor may leave it
 expect 0 cluster down
 rm -rf "$here"
 
@@ -44,6 +45,10 @@ for flags in --shards:--shards --peer:--peer-port --initial-cluster:--nodes; do
     expect 2 cluster up -n 1 "${ports[@]}" -- --heartbeat 50ms "${flags%:*}=4"
     [[ $ERR == *"${flags%:*} cannot stand behind --; use ${flags#*:} before it"* ]] || fail "the right flag is not named: $ERR"
 done
+
+say "nor can a file that is found only from here"
+expect 2 cluster up -n 1 "${ports[@]}" -- --config my.conf
+expect 2 cluster up -n 1 "${ports[@]}" -- --config=my.conf
 
 say "one whose ports are in use is not taken for the cluster that has them, and leaves nothing that binds the next"
 expect 0 cluster up -n 1 "${ports[@]}"

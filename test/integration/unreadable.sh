@@ -54,6 +54,12 @@ expect 0 bound "$DIR/dkvctl" recover --plan "$DIR/n1"
 chmod -R u+w "$DIR/n1"
 say "log dump and recover read a copy that may not be written"
 
+if [[ $(id -u) == 0 ]]; then
+    expect 0 ctl recover --apply --yes "$DIR/n1"
+    [[ $ERR == *'chown -R 65534:65534'* ]] || fail "recover says: $ERR"
+    say "recover tells root that the node's user cannot use what it made"
+fi
+
 small_files() { (ulimit -f 1000 && start "$1"); }
 mkdir "$DIR/small"
 [[ $(id -u) != 0 ]] || chown 65534:65534 "$DIR/small"
@@ -82,3 +88,10 @@ node_start n1
 cluster_wait_ready
 expect_out v ctl get k
 say "and all is there as it was"
+
+if [[ $(id -u) == 0 ]]; then
+    install -o 65534 -g 65534 -m 600 /dev/null "$DIR/backup"
+    expect 0 ctl backup "$DIR/backup"
+    expect 0 bound "$DIR/dkvctl" backup verify "$DIR/backup"
+    say "a backup that root replaces is still its owner's"
+fi
