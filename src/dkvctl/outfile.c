@@ -63,7 +63,8 @@ static int outfile_make(struct outfile *f, mode_t mode)
     return fd;
 }
 
-/* What is there under the name; false: errno says why not. A link to a file stays, and the file is what is replaced. */
+/* What is there under the name; false: errno says why nothing is known. A link to a file stays, and the file
+ * is what is replaced. */
 static bool outfile_look(struct outfile *f, struct stat *st)
 {
     snprintf(f->target, sizeof f->target, "%s", f->path);
@@ -71,9 +72,13 @@ static bool outfile_look(struct outfile *f, struct stat *st)
         return false;
     }
     char real[PATH_MAX];
-    if (S_ISLNK(st->st_mode) && realpath(f->path, real) != NULL && lstat(real, st) == 0) {
-        memcpy(f->target, real, sizeof real);
+    if (!S_ISLNK(st->st_mode)) {
+        return true;
     }
+    if (realpath(f->path, real) == NULL || lstat(real, st) != 0) {
+        return errno == ENOENT; /* the link is all there is */
+    }
+    memcpy(f->target, real, sizeof real);
     return true;
 }
 

@@ -16,6 +16,9 @@ say "a file that cannot be looked at is not replaced by one that all may read"
 (umask 077 && echo old >"$DIR/private")
 expect 1 failing "$DIR/private" %%stat:error=EIO:when=1 export --output-file "$DIR/private"
 [[ $ERR == *'Input/output error'* && $(<"$DIR/private") == old ]] || fail "it says: $ERR"
+ln -s private "$DIR/link"
+expect 1 failing "$DIR/private" %%stat:error=EIO export --output-file "$DIR/link"
+[[ $ERR == *'Input/output error'* && $(<"$DIR/private") == old ]] || fail "through a link it says: $ERR"
 
 say "a backup that has its name is whole, also if its folder cannot be synced"
 mkdir "$DIR/out"
