@@ -63,6 +63,7 @@ static void snapshots_take_asked(struct snapshots *s, bool many, uint64_t now_ms
         if (snapshots_try(s, group, pace, now_ms)) {
             continue;
         }
+        scrub_in_place_of_take(s, group);
         s->marked[group].failures = 0; /* it is not asked for again, so no success would end them */
         if (r != NULL && !node_disk_lets_snapshot(s->node, r) && log_is_due(&s->no_room_ms, now_ms)) {
             log_warn("event=snapshot_no_room shard=%u", group);

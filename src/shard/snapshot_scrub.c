@@ -1,4 +1,4 @@
-/* snapshot_scrub.c - reading back the file of a group that has nothing new to take.
+/* snapshot_scrub.c - reading back the file of a group that has nothing new to take, or cannot take it.
  *
  * Nobody else reads it before the next start, or before a follower needs it. If it was removed or has rotted
  * by then it is too late, though the state that it stands for was in memory all the time. So whoever asks for
@@ -60,15 +60,30 @@ static void scrub_on_read(struct snapshot_job *j)
     }
 }
 
+static void scrub_queue(struct snapshots *s, uint32_t group)
+{
+    struct snapshot_marked *m = &s->marked[group];
+    s->suspicions[group].is_owed = false;
+    m->unscrubbed = m->id.index != 0;
+    if (m->unscrubbed && !s->scrub.busy) {
+        scrub_begin(s, m);
+    }
+}
+
 void scrub_ask(struct snapshots *s, uint32_t group)
 {
     struct group_snapshot about;
     struct replica *r = group < s->groups && !s->closing ? node_replica(s->node, group) : NULL;
-    if (r == NULL || !group_is_at_snapshot(replica_group(r), &about) || s->marked[group].id.index == 0) {
-        return;
+    if (r != NULL && group_is_at_snapshot(replica_group(r), &about)) {
+        scrub_queue(s, group);
+    } else if (r != NULL) {
+        s->suspicions[group].is_owed = true;
     }
-    s->marked[group].unscrubbed = true;
-    if (!s->scrub.busy) {
-        scrub_begin(s, &s->marked[group]);
+}
+
+void scrub_in_place_of_take(struct snapshots *s, uint32_t group)
+{
+    if (s->suspicions[group].is_owed) {
+        scrub_queue(s, group);
     }
 }

@@ -102,6 +102,9 @@ void snapshots_mark(struct snapshots *s, const struct replica *r, const struct s
     const struct node_tap *tap = s->node->config.tap;
     struct snapshot_marked *m = &s->marked[id->group];
     snapshots_end_pause(s);
+    if (s->asked[id->group] == 0) { /* else this one was begun before the request */
+        s->suspicions[id->group].is_owed = false;
+    }
     if (m->suspect && id->index == m->id.index) {
         *m = *file; /* it was written once more */
         return;

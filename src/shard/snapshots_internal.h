@@ -39,6 +39,7 @@ struct snapshot_marked {
 struct suspicion {
     uint32_t unread; /* times in a row that this node could not read it */
     uint64_t at_ms;  /* 0: never */
+    bool is_owed;    /* somebody wants a good file, and none was read back, for a newer one is to come */
 };
 
 /* ---- whose turn (snapshot_due.c) ---------------------------------------------------------------------- */
@@ -221,6 +222,8 @@ struct scrub {
 
 /* Read that group's file back, unless it has applied anything since. */
 void scrub_ask(struct snapshots *s, uint32_t group);
+/* None is taken of that group, though it was asked for: if scrub_ask() relied on that, read its file now. */
+void scrub_in_place_of_take(struct snapshots *s, uint32_t group);
 
 /* ---- all together (snapshots.c) ----------------------------------------------------------------------- */
 

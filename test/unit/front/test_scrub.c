@@ -104,6 +104,28 @@ START_TEST(a_disk_that_reads_nothing_is_not_written_for_ever)
 }
 END_TEST
 
+/* Who waits for none to be pending restarts the node next. */
+START_TEST(a_lost_file_is_pending_while_there_is_no_room_for_a_newer_one)
+{
+    world_kill(world, 1, true);
+    world->floor.bytes = 100000; /* without one the snapshot would be tried all the same */
+    expect_start();              /* which adds an entry */
+    damage(SHARDS, DAMAGE_DROP);
+    world_leave_room(world->hosts[1].files, 0);
+    pass_ms(world, 2000);
+    ask_for_snapshots(SHARDS);
+    pass_ms(world, 60000);
+    ck_assert_uint_eq(snapshots_pending(snapshots()), 1);
+    memdisk_limit(world->hosts[1].files, UINT64_MAX);
+    pass_ms(world, 2000);
+    ask_for_snapshots(SHARDS);
+    pass_ms(world, 2000);
+    ck_assert_uint_eq(snapshots_pending(snapshots()), 0);
+    world_kill(world, 1, true);
+    expect_start();
+}
+END_TEST
+
 START_TEST(a_node_can_be_closed_while_it_reads)
 {
     node_snapshot_all(world->hosts[1].node);
@@ -124,6 +146,7 @@ Suite *scrub_suite(void)
     tcase_add_loop_test(t, all_damaged_files_are_written_anew_once, 0, DAMAGES);
     tcase_add_test(t, that_of_one_shard_can_be_asked_for);
     tcase_add_test(t, a_disk_that_reads_nothing_is_not_written_for_ever);
+    tcase_add_test(t, a_lost_file_is_pending_while_there_is_no_room_for_a_newer_one);
     tcase_add_test(t, a_node_can_be_closed_while_it_reads);
     suite_add_tcase(s, t);
     return s;
