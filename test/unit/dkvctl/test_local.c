@@ -11,15 +11,16 @@ static const struct {
     dkv_err err;
 } files[] = {
     {GOOD, DKV_OK},
+    {"\n" GOOD "\n", DKV_OK},
     {GOOD "flag=--election-timeout=300ms\nflag=--heartbeat=50ms\n", DKV_OK},
     {"nodes=1\nshards=1\nreplicas=1\nclient-port=65535\npeer-port=1", DKV_OK},
     {GOOD "cluster-token=18446744073709551615\n", DKV_OK},
     {GOOD "cluster-token=x\n", DKV_CONFIG},
     {"", DKV_CONFIG},
+    {"\n", DKV_CONFIG},
     {GOOD "color=blue\n", DKV_CONFIG},
     {GOOD "nodes\n", DKV_CONFIG},
     {GOOD "nodes=three\n", DKV_CONFIG},
-    {GOOD "\n", DKV_CONFIG},
     {GOOD "nodes=0\n", DKV_CONFIG},
     {GOOD "nodes=65\n", DKV_CONFIG},
     {GOOD "shards=0\n", DKV_CONFIG},
