@@ -179,8 +179,7 @@ dkv_err node_open_map(struct node *n, struct buf *why)
     if (n->join.voting && n->join.life > map_node(node_map(n), n->config.self)->life) {
         buf_printf(why,
                    "the cluster map on the disk is missing, or older than the journal; bring the node back "
-                   "with: dkvctl "
-                   "member replace %s" NODE_OR_RECOVER,
+                   "with: dkvctl member replace %s" NODE_OR_RECOVER,
                    name);
         return DKV_CORRUPT;
     }
