@@ -11,8 +11,8 @@ static const struct {
     dkv_err err;
 } files[] = {
     {GOOD, DKV_OK},
-    {"\n" GOOD "\n", DKV_OK},
     {GOOD "flag=--election-timeout=300ms\nflag=--heartbeat=50ms\n", DKV_OK},
+    {"\n" GOOD "\n", DKV_OK},
     {"nodes=1\nshards=1\nreplicas=1\nclient-port=65535\npeer-port=1", DKV_OK},
     {GOOD "cluster-token=18446744073709551615\n", DKV_OK},
     {GOOD "cluster-token=x\n", DKV_CONFIG},
