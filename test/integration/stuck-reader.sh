@@ -12,8 +12,8 @@ mkfifo "$DIR/full" "$DIR/lines"
 exec 7<>"$DIR/full" 8<>"$DIR/lines"
 wait_until 10 "the pipe to be full" fills_up "$DIR/full"
 
-unread() { # ARGS... of dkvctl, whose messages nobody reads
-    "$BIN/dkvctl" -e "$ENDPOINTS" -t 60s "$@" <"$DIR/lines" 2>"$DIR/full" 7<&- 8<&- &
+unread() { # ARGS... of dkvctl, whose messages nobody reads; it hears a hangup even if this script runs under nohup
+    env --default-signal=HUP "$BIN/dkvctl" -e "$ENDPOINTS" -t 60s "$@" <"$DIR/lines" 2>"$DIR/full" 7<&- 8<&- &
     OTHERS+=("$!")
 }
 
