@@ -5,13 +5,14 @@
 
 #define GOOD                                                                                                 \
     "nodes=3\nshards=8\nreplicas=3\nhttp-port=8000\nclient-port=5000\npeer-port=7000\ncluster-token=9\n"
+#define WITH_FLAGS GOOD "flag=--election-timeout=300ms\nflag=--heartbeat=50ms\n"
 
 static const struct {
     const char *text;
     dkv_err err;
 } files[] = {
     {GOOD, DKV_OK},
-    {GOOD "flag=--election-timeout=300ms\nflag=--heartbeat=50ms\n", DKV_OK},
+    {WITH_FLAGS, DKV_OK},
     {"\n" GOOD "\n", DKV_OK},
     {"nodes=1\nshards=1\nreplicas=1\nclient-port=65535\npeer-port=1", DKV_OK},
     {GOOD "cluster-token=18446744073709551615\n", DKV_OK},
@@ -51,10 +52,10 @@ START_TEST(what_is_written_is_read_back)
     struct local l = {0};
     struct buf why = {0};
     struct buf out = {0};
-    ck_assert_int_eq(local_parse(slice_str(files[1].text), &l, &why), DKV_OK);
+    ck_assert_int_eq(local_parse(slice_str(WITH_FLAGS), &l, &why), DKV_OK);
     ck_assert_uint_eq(l.flag_count, 2);
     local_format(&l, &out);
-    ck_assert(slice_eq(buf_slice(&out), slice_str(files[1].text)));
+    ck_assert(slice_eq(buf_slice(&out), slice_str(WITH_FLAGS)));
     local_fini(&l);
     buf_fini(&why);
     buf_fini(&out);
