@@ -83,7 +83,8 @@ static bool cluster_lock_path(const char *dir, char out[PATH_MAX])
 
 static const char *cluster_state_name(enum local_state state)
 {
-    static const char *const names[] = {[LOCAL_DOWN] = "down", [LOCAL_UP] = "up", [LOCAL_PAUSED] = "paused"};
+    static const char *const names[] = {
+        [LOCAL_DOWN] = "down", [LOCAL_UNKNOWN] = "unknown", [LOCAL_UP] = "up", [LOCAL_PAUSED] = "paused"};
     return names[state];
 }
 
@@ -96,7 +97,7 @@ static struct json *cluster_node_json(const struct local *l, unsigned i)
     snprintf(text, sizeof text, "n%u", i);
     json_set(node, "name", json_new_text(text));
     json_set(node, "state", json_new_text(cluster_state_name(state)));
-    json_set(node, "pid", state == LOCAL_DOWN ? json_new_null() : json_new_number((uint64_t)pid));
+    json_set(node, "pid", local_is_found(state) ? json_new_number((uint64_t)pid) : json_new_null());
     snprintf(text, sizeof text, "127.0.0.1:%" PRIu64, l->http_port + i - 1);
     json_set(node, "http", json_new_text(text));
     snprintf(text, sizeof text, "127.0.0.1:%" PRIu64, l->client_port + i - 1);
@@ -134,7 +135,7 @@ static void cluster_print(const struct ctl *ctl, const struct local *l)
         local_path(l, i, "log", log);
         table_printf(&t, "n%u", i);
         table_put(&t, slice_str(cluster_state_name(state)));
-        table_printf(&t, state == LOCAL_DOWN ? "-" : "%d", (int)pid);
+        table_printf(&t, local_is_found(state) ? "%d" : "-", (int)pid);
         table_printf(&t, "127.0.0.1:%" PRIu64, l->http_port + i - 1);
         table_printf(&t, "127.0.0.1:%" PRIu64, l->client_port + i - 1);
         table_printf(&t, "127.0.0.1:%" PRIu64, l->peer_port + i - 1);
@@ -239,7 +240,7 @@ static bool up_has_ports(const struct up *u)
     bool all = true;
     for (unsigned i = 1; i <= u->l.nodes; i++) {
         pid_t pid = 0;
-        uint64_t taken = local_state(&u->l, i, &pid) == LOCAL_DOWN ? local_taken_port(&u->l, i) : 0;
+        uint64_t taken = local_is_found(local_state(&u->l, i, &pid)) ? 0 : local_taken_port(&u->l, i);
         if (taken != 0) {
             out_error("cluster up: n%u cannot start: port %" PRIu64 " is in use", i, taken);
             all = false;
@@ -266,7 +267,7 @@ static int up_start_down(struct up *u)
     int code = CTL_GO;
     for (unsigned i = 1; i <= u->l.nodes && code == CTL_GO; i++) {
         pid_t pid = 0;
-        if (u->started[i] == 0 && local_state(&u->l, i, &pid) == LOCAL_DOWN &&
+        if (u->started[i] == 0 && !local_is_found(local_state(&u->l, i, &pid)) &&
             local_start(&u->l, i, &u->started[i], &why) != DKV_OK) {
             out_error("cluster up: n%u cannot start: %s", i, buf_text(&why));
             u->started[i] = 0;

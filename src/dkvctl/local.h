@@ -40,7 +40,18 @@ struct local {
     bool bound; /* its nodes are killed when the process that starts them ends, however it does; not saved */
 };
 
-enum local_state { LOCAL_DOWN, LOCAL_UP, LOCAL_PAUSED };
+enum local_state {
+    LOCAL_DOWN,
+    LOCAL_UNKNOWN, /* its lock cannot be read, or is held by a process that cannot be seen from here */
+    LOCAL_UP,
+    LOCAL_PAUSED,
+};
+
+/* Its process was found. */
+static inline bool local_is_found(enum local_state state)
+{
+    return state == LOCAL_UP || state == LOCAL_PAUSED;
+}
 
 /* ---- settings ----------------------------------------------------------------------------------------- */
 
@@ -72,7 +83,7 @@ unsigned local_find(const struct local *l, const char *name);
  * this one sees every node. DKV_NOT_FOUND: no such directory. DKV_LOCKED, DKV_IO: why. */
 dkv_err local_lock(const char *dir, uint64_t ms, struct lockfile *lock, struct buf *why) MUST_CHECK;
 
-/* What node i is doing; *pid is set unless it is down. One that was just killed is waited for. */
+/* What node i is doing; *pid is set if it is found. One that was just killed is waited for. */
 enum local_state local_state(const struct local *l, unsigned i, pid_t *pid);
 
 /* Nobody on this machine listens there. */

@@ -59,8 +59,11 @@ enum local_state local_state(const struct local *l, unsigned i, pid_t *pid)
 {
     dkv_err err = local_holder(l, i, pid);
     bool has_ended = local_is_ending(l, i) && local_wait_down(l, i, LOCAL_END_MS);
-    if (has_ended || err != DKV_OK) {
+    if (has_ended || err == DKV_NOT_FOUND) {
         return LOCAL_DOWN;
+    }
+    if (err != DKV_OK) {
+        return LOCAL_UNKNOWN;
     }
     return process_look(*pid).state == 'T' ? LOCAL_PAUSED : LOCAL_UP;
 }

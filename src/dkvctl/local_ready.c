@@ -54,7 +54,7 @@ bool local_is_ready(const struct local *l)
     for (unsigned i = 1; i <= l->nodes; i++) {
         pid_t pid = 0;
         enum local_state state = local_state(l, i, &pid);
-        if (state == LOCAL_DOWN || (state == LOCAL_UP && !local_is_healthy(l, i))) {
+        if (!local_is_found(state) || (state == LOCAL_UP && !local_is_healthy(l, i))) {
             return false;
         }
         asked = state == LOCAL_UP ? i : asked;

@@ -190,6 +190,17 @@ first=$(cluster status -o raw | awk '$1 == "n1" { print $3 }')
 expect 0 cluster status -o json
 [[ $OUT == *"\"nodes\":[{\"name\":\"n1\",\"state\":\"up\",\"pid\":$first,"*'"name":"n3"'* ]] || fail "as JSON: $OUT"
 
+say "a node whose locks cannot be read is not called down"
+for lock in "$here/n2/LOCK" "$here/n2/data/LOCK"; do
+    mv "$lock" "$lock.aside"
+    ln -s LOCK.aside "$lock" # root would read it whatever its mode
+done
+expect 0 cluster status -o raw
+for lock in "$here/n2/LOCK" "$here/n2/data/LOCK"; do
+    mv "$lock.aside" "$lock"
+done
+[[ $(awk '$1 == "n2" { print $2, $3 }' <<<"$OUT") == 'unknown -' ]] || fail "status says: $OUT"
+
 say "logs of a node"
 expect 0 cluster logs n1
 [[ $OUT == *event=* ]] || fail "no log lines of n1: $OUT"
