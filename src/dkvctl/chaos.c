@@ -11,7 +11,7 @@
  *
  * What can go wrong: a node ends by itself: the run ends at once, and that is its result; Ctrl-C: the run
  * ends early and is judged; a second one, or one before there is any load: it is over. Nodes of its own never
- * outlive it (local.h, bound). */
+ * outlive it (local.h, bound), and those of --dir do not stay frozen. */
 #include "dkvctl/chaos.h"
 
 #include "dkvctl/judge.h"
@@ -54,6 +54,7 @@ struct course {
 };
 
 static volatile sig_atomic_t course_is_signalled;
+static const struct chaos_nodes *course_nodes; /* for the handler of signals */
 
 /* ---- events ------------------------------------------------------------------------------------------- */
 
@@ -197,6 +198,7 @@ static void course_on_turn(uv_timer_t *timer)
 static void course_on_signal(int number)
 {
     if (course_is_signalled && number != SIGHUP) {
+        chaos_nodes_thaw(course_nodes);
         _exit(128 + number);
     }
     course_is_signalled = 1;
@@ -218,6 +220,7 @@ static dkv_err course_open(struct course *o, struct chaos *c)
 {
     uv_timer_init(&o->loop, &o->turn);
     course_is_signalled = 0;
+    course_nodes = &c->nodes;
     course_handle_signals(course_on_signal);
     uv_timer_start(&o->turn, course_on_turn, CHAOS_TURN_MS, CHAOS_TURN_MS);
     if (!c->told) {

@@ -13,16 +13,19 @@
 #include "dkvctl/input.h"
 #include "dkvctl/local.h"
 
+#include <signal.h>
+
 struct json;
 
 /* ---- the nodes (chaos_nodes.c) ------------------------------------------------------------------------ */
 
 struct chaos_node {
-    pid_t pid;         /* of a child; 0: none, or somebody else's */
-    bool wanted;       /* it is to run, */
-    bool running;      /* and was started, or there before; */
-    bool told;         /* or it was told to end */
-    uint64_t begun_us; /* when it was last started; 0: by somebody else */
+    pid_t pid;                        /* of a child; 0: none, or somebody else's */
+    bool wanted;                      /* it is to run, */
+    bool running;                     /* and was started, or there before; */
+    bool told;                        /* or it was told to end */
+    uint64_t begun_us;                /* when it was last started; 0: by somebody else */
+    volatile sig_atomic_t frozen_pid; /* 0: it is not frozen */
 };
 
 struct chaos_nodes {
@@ -46,6 +49,9 @@ dkv_err chaos_nodes_take(struct chaos_nodes *n, const char *dir, struct buf *why
 void chaos_nodes_hurt(struct chaos_nodes *n, const struct fault *f);
 void chaos_nodes_heal(struct chaos_nodes *n, const struct fault *f);
 void chaos_nodes_turn(struct chaos_nodes *n, const struct fault *f, uint64_t since_ms); /* f may be NULL */
+
+/* For a signal handler that ends the process: nodes that outlive it are not to stay frozen. */
+void chaos_nodes_thaw(const struct chaos_nodes *n);
 
 /* Own nodes end: false: one of them had to be killed. In any state, also after a refusal. */
 bool chaos_nodes_end(struct chaos_nodes *n);

@@ -239,11 +239,29 @@ static void nodes_signal(struct chaos_nodes *n, const struct fault *f, int numbe
     }
 }
 
+/* Their pids are known from before they stop until they go on. */
 static void nodes_freeze(struct chaos_nodes *n, const struct fault *f, bool frozen)
 {
-    if (n->frozen != frozen) {
-        n->frozen = frozen;
-        nodes_signal(n, f, frozen ? SIGSTOP : SIGCONT);
+    if (n->frozen == frozen) {
+        return;
+    }
+    n->frozen = frozen;
+    for (unsigned i = 1; frozen && i <= n->local.nodes; i++) {
+        pid_t pid = 0;
+        n->all[i].frozen_pid = fault_has(f, i) && local_is_found(local_state(&n->local, i, &pid)) ? pid : 0;
+    }
+    nodes_signal(n, f, frozen ? SIGSTOP : SIGCONT);
+    for (unsigned i = 1; !frozen && i <= n->local.nodes; i++) {
+        n->all[i].frozen_pid = 0;
+    }
+}
+
+void chaos_nodes_thaw(const struct chaos_nodes *n)
+{
+    for (unsigned i = 1; i <= n->local.nodes; i++) {
+        if (n->all[i].frozen_pid != 0) {
+            kill(n->all[i].frozen_pid, SIGCONT);
+        }
     }
 }
 

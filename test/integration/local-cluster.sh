@@ -201,6 +201,26 @@ for lock in "$here/n2/LOCK" "$here/n2/data/LOCK"; do
 done
 [[ $(awk '$1 == "n2" { print $2, $3 }' <<<"$OUT") == 'unknown -' ]] || fail "status says: $OUT"
 
+say "a chaos run that two signals end leaves no node paused"
+"$BIN/dkvctl" chaos run --dir "$here" --seconds 600 --faults pause --clients 1 --out "$DIR/out" >"$DIR/chaos" 2>&1 &
+run=$!
+OTHERS+=("$run")
+has_a_paused_node() { [[ $(cluster status -o raw) == *paused* ]]; }
+stands_still() { [[ $(<"/proc/$run/stat") == *') T '* ]]; }
+is_held_in_a_pause() { # so that it gets both together, before it has healed anything
+    has_a_paused_node || return 1
+    kill -STOP "$run"
+    wait_until 10 "the run to stand still" stands_still
+    has_a_paused_node || { kill -CONT "$run" && return 1; }
+}
+wait_until 60 "a pause" is_held_in_a_pause
+kill -INT "$run"
+kill -TERM "$run"
+kill -CONT "$run"
+wait "$run" || [[ $? == 130 || $? == 143 ]] || fail "it did not end by the signals: $(<"$DIR/chaos")"
+! has_a_paused_node || fail "status says: $(cluster status)"
+wait_until 20 "a healthy cluster" quiet ctl health --cluster
+
 say "logs of a node"
 expect 0 cluster logs n1
 [[ $OUT == *event=* ]] || fail "no log lines of n1: $OUT"
