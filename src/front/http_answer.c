@@ -194,13 +194,24 @@ static void http_put_reason(const struct reply *reply, struct buf *body)
     json_text_put(slice_or(reply->detail, err_text(reply->err)), body);
 }
 
+/* Of the reply's shard, or of any if the request was for several. */
+static bool http_lacks_leader(const struct http_call *c, const struct reply *reply)
+{
+    const struct node *n = router_node(c->http->config.router);
+    bool lacks = reply->shard != META_GROUP;
+    for (uint32_t shard = 1; !lacks && shard < node_map(n)->shard_count; shard++) {
+        lacks = node_leader(n, shard) == 0;
+    }
+    return lacks && reply->leader.len == 0;
+}
+
 void http_answer_error(struct http_call *c, const struct reply *reply)
 {
     static const char *const outcomes[] = {"", ",\"outcome\":\"not_applied\"", ",\"outcome\":\"unknown\""};
     size_t i = http_error_find(reply->err);
     bool known = i < sizeof http_errors / sizeof http_errors[0];
     unsigned status = known ? http_errors[i].status : http_error_status;
-    const char *detail = known ? http_errors[i].detail : reply->leader.len == 0 ? "no leader" : NULL;
+    const char *detail = known ? http_errors[i].detail : http_lacks_leader(c, reply) ? "no leader" : NULL;
     struct buf body = {0};
     buf_put_text(&body, "{\"detail\":");
     if (detail == NULL) {

@@ -223,6 +223,14 @@ START_TEST(a_door_that_stops_sends_its_clients_elsewhere)
 }
 END_TEST
 
+START_TEST(a_scan_that_is_refused_while_all_shards_are_led_does_not_say_no_leader)
+{
+    router_stop(w->hosts[1].router);
+    check(1, "GET /v1/scan\n" HOST "\n",
+          "503 {\"detail\":\"the node is shutting down\",\"outcome\":\"not_applied\"}");
+}
+END_TEST
+
 START_TEST(a_page_may_not_be_framed_nor_run_scripts_from_elsewhere)
 {
     struct web_asked a;
@@ -675,6 +683,7 @@ START_TEST(without_a_majority_nothing_is_applied_and_stale_reads_go_on)
     ck_assert_str_eq(web_field(&a, "Retry-After"), "1");
     web_fini(&a);
     check(1, "GET /kv/k?timeout=1s\n" HOST "\n", "503 *");
+    check(1, "GET /v1/scan?timeout=1s\n" HOST "\n", "503 {\"detail\":\"no leader\",*");
     check(1, "GET /kv/k?consistency=stale\n" HOST "\n", "200 {\"key\":\"k\",\"value\":\"v\"}");
     check(1, "GET /kv/k?max_stale=1s&consistency=stale&timeout=1s\n" HOST "\n", "503 *");
     check(1, "GET /livez\n" HOST "\n", "200 {\"status\":\"ok\"}");
@@ -705,6 +714,7 @@ Suite *http_suite(void)
     tcase_add_loop_test(t, nothing_is_read_behind_chunks_or_done_behind_a_head_that_is_refused, 0,
                         sizeof heads / sizeof heads[0]);
     tcase_add_test(t, a_door_that_stops_sends_its_clients_elsewhere);
+    tcase_add_test(t, a_scan_that_is_refused_while_all_shards_are_led_does_not_say_no_leader);
     tcase_add_test(t, a_page_may_not_be_framed_nor_run_scripts_from_elsewhere);
     tcase_add_test(t, a_session_is_never_told_what_is_older_than_its_write);
     tcase_add_test(t, who_has_the_value_is_not_sent_it_again);
