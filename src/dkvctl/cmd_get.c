@@ -146,6 +146,34 @@ static int get_all(struct ctl *ctl, struct get *g, int n, char **keys)
     return code;
 }
 
+/* How values are shown. What does not go together is refused, unless a flag overrules a variable. */
+static int get_settle_form(struct ctl *ctl, struct get *g)
+{
+    bool is_flag = ctl_is_flag(ctl, "raw") || ctl_is_flag(ctl, "hex") || ctl_is_flag(ctl, "base64");
+    if (is_flag) {
+        g->raw = ctl_is_flag(ctl, "raw");
+        g->hex = ctl_is_flag(ctl, "hex");
+        g->base64 = ctl_is_flag(ctl, "base64");
+    }
+    if (g->raw && g->several) {
+        return ctl_usage_error(ctl, "--raw takes one key");
+    }
+    if (g->hex + g->base64 + g->raw > 1) {
+        return ctl_usage_error(ctl, "--raw, --hex and --base64 exclude each other");
+    }
+    if ((g->hex || g->base64) && (out_is_json(ctl) || ctl->output == OUTPUT_TABLE)) {
+        if (is_flag == ctl_is_flag(ctl, "output")) {
+            return ctl_usage_error(ctl, "--hex and --base64 go with --output simple and raw");
+        }
+        if (is_flag) {
+            ctl->output = OUTPUT_SIMPLE;
+        } else {
+            g->hex = g->base64 = false;
+        }
+    }
+    return CTL_GO;
+}
+
 int cmd_get(struct ctl *ctl, int argc, char **argv)
 {
     struct get g = {0};
@@ -168,16 +196,8 @@ int cmd_get(struct ctl *ctl, int argc, char **argv)
         return code;
     }
     g.several = in.operands > 1;
-    if (g.raw && g.several) {
-        return ctl_usage_error(ctl, "--raw takes one key");
-    }
-    if (g.hex + g.base64 + g.raw > 1) {
-        return ctl_usage_error(ctl, "--raw, --hex and --base64 exclude each other");
-    }
-    if ((g.hex || g.base64) && (out_is_json(ctl) || ctl->output == OUTPUT_TABLE)) {
-        return ctl_usage_error(ctl, "--hex and --base64 go with --output simple and raw");
-    }
-    return get_all(ctl, &g, in.operands, argv + 1);
+    code = get_settle_form(ctl, &g);
+    return code == CTL_GO ? get_all(ctl, &g, in.operands, argv + 1) : code;
 }
 
 /* ---- exists ------------------------------------------------------------------------------------------- */

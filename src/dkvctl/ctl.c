@@ -151,20 +151,6 @@ void ctl_tell_strangers(struct ctl *ctl)
     buf_fini(&words);
 }
 
-static int ctl_parse_rows(const struct arg *rows, size_t n, struct arg_input *in)
-{
-    struct buf why = {0};
-    const struct arg_set set = {.rows = rows, .n = n, .env_prefix = CTL_ENV};
-    dkv_err err = args_parse(&set, in, &why);
-    if (err != DKV_OK) {
-        out_error("%s", out_reason(&why, err));
-    } else {
-        in->argv[1 + in->operands] = NULL; /* they moved down: else the last ones would be there twice */
-    }
-    buf_fini(&why);
-    return err == DKV_OK ? CTL_GO : err_exit_code(err);
-}
-
 /* One of names; -1: none. */
 static int ctl_choose(const char *text, const char *const *names, int n)
 {
@@ -174,6 +160,34 @@ static int ctl_choose(const char *text, const char *const *names, int n)
         }
     }
     return -1;
+}
+
+bool ctl_is_flag(const struct ctl *ctl, const char *name)
+{
+    return ctl_choose(name, ctl->given, (int)ctl->given_count) >= 0;
+}
+
+static int ctl_parse_rows(struct ctl *ctl, const struct arg *rows, size_t n, struct arg_input *in)
+{
+    struct buf why = {0};
+    struct arg_origin origins[CTL_ROWS_MAX] = {0};
+    const struct arg_set set = {.rows = rows, .n = n, .env_prefix = CTL_ENV};
+    in->origins = origins;
+    dkv_err err = args_parse(&set, in, &why);
+    in->origins = NULL;
+    for (size_t i = 0; i < n; i++) {
+        if (origins[i].from == ARG_FROM_FLAG && !ctl_is_flag(ctl, rows[i].name)) {
+            ensure(ctl->given_count < CTL_ROWS_MAX); /* global ones and those of one command */
+            ctl->given[ctl->given_count++] = rows[i].name;
+        }
+    }
+    if (err != DKV_OK) {
+        out_error("%s", out_reason(&why, err));
+    } else {
+        in->argv[1 + in->operands] = NULL; /* they moved down: else the last ones would be there twice */
+    }
+    buf_fini(&why);
+    return err == DKV_OK ? CTL_GO : err_exit_code(err);
 }
 
 static int ctl_refuse(const char *flag, const char *text, const char *allowed)
@@ -193,6 +207,10 @@ static int ctl_settle_consistency(struct ctl *ctl)
     const char *text = ctl->consistency_text;
     if (text != NULL && !consistency_parse(slice_str(text), &level)) {
         return ctl_refuse("--consistency", text, "linearizable, session or stale");
+    }
+    if (bounded && level != READ_STALE && ctl_is_flag(ctl, "max-stale") != ctl_is_flag(ctl, "consistency")) {
+        bounded = ctl_is_flag(ctl, "max-stale");
+        level = bounded ? READ_STALE : level;
     }
     if (bounded && (level != READ_STALE || ctl->max_stale_given_ms == 0)) {
         out_error(level == READ_STALE ? "--max-stale has to be at least 1ms"
@@ -260,7 +278,7 @@ int ctl_parse_more_globals(struct ctl *ctl, struct arg_input *in)
     struct arg rows[CTL_ROWS_MAX];
     in->stop_at_operand = true;
     size_t n = ctl_later_rows(ctl, rows);
-    return ctl_parse_rows(rows, n, in);
+    return ctl_parse_rows(ctl, rows, n, in);
 }
 
 int ctl_parse_globals(struct ctl *ctl, struct arg_input *in)
@@ -268,7 +286,7 @@ int ctl_parse_globals(struct ctl *ctl, struct arg_input *in)
     struct arg rows[CTL_ROWS_MAX];
     in->stop_at_operand = true;
     size_t n = ctl_global_flags(ctl, rows);
-    return ctl_parse_rows(rows, n, in);
+    return ctl_parse_rows(ctl, rows, n, in);
 }
 
 /* The global flags but those that the command has its own of. */
@@ -324,7 +342,7 @@ int ctl_parse(struct ctl *ctl, const struct arg *rows, size_t n, struct arg_inpu
     size_t count = ctl_later_rows(ctl, global);
     ensure(count + n <= CTL_ROWS_MAX);
     memcpy(all + n, global, count * sizeof global[0]); /* behind: the command's own names win */
-    int code = ctl_parse_rows(all, count + n, in);
+    int code = ctl_parse_rows(ctl, all, count + n, in);
     if (code != CTL_GO) {
         return code;
     }

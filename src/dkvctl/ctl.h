@@ -41,6 +41,8 @@ struct ctl {
     bool keep_going;
     bool help;
     bool version;
+    const char *given[CTL_ROWS_MAX]; /* the names of the flags so far, each once; not of variables */
+    size_t given_count;
 
     /* as understood, by ctl_settle() */
     enum ctl_output output;
@@ -93,6 +95,9 @@ void ctl_tell_strangers(struct ctl *ctl);
  * same name the command's counts. Operands come to stand from argv[1] on. Anything but CTL_GO ends the
  * command with that exit code: --help was answered, or what is wrong was said. Commands do nothing before. */
 int ctl_parse(struct ctl *ctl, const struct arg *rows, size_t n, struct arg_input *in);
+
+/* It was given as a flag, and so overrules a variable that does not go with it. name is without "--". */
+bool ctl_is_flag(const struct ctl *ctl, const char *name);
 
 /* CTL_GO: there are least to most operands. Else as ctl_parse(). */
 int ctl_count_operands(struct ctl *ctl, const struct arg_input *in, int least, int most);

@@ -86,6 +86,15 @@ meta consistency env DKVCTL_MAX_STALE=2s "$BIN/dkvctl" -e "$ENDPOINTS" -o json g
 expect 0 env DKVCTL_SESSION="$DIR/env" "$BIN/dkvctl" -e "$ENDPOINTS" get "$key"
 [[ -s $DIR/env ]] || fail "DKVCTL_SESSION wrote no file"
 
+say "a flag overrules a variable that does not go with it"
+DKVCTL_MAX_STALE=2s meta consistency ctl -c linearizable -o json get --meta "$key"
+[[ $META == linearizable ]] || fail "-c linearizable gave a read that was $META"
+DKVCTL_CONSISTENCY=linearizable meta consistency ctl -o json get --meta "$key" --max-stale 2s
+[[ $META == stale ]] || fail "--max-stale 2s gave a read that was $META"
+DKVCTL_MAX_STALE=0s expect 2 ctl -c stale get "$key" # these go together: the bound still counts
+DKVCTL_MAX_STALE=2s DKVCTL_CONSISTENCY=linearizable expect 2 ctl get "$key"
+expect 2 ctl -c linearizable get "$key" --max-stale 2s
+
 say "what makes no sense is refused before anything is asked"
 printf 'no token\n' >"$DIR/bad"
 expect 2 ctl --session "$DIR/bad" get "$key"

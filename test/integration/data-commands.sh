@@ -231,6 +231,15 @@ expect 0 ctl -o json get --meta plain
 id=$(json_field id <<<"$OUT")
 expect_out 1234 ctl get --meta plain
 [[ $ERR == "id=$id version=1 "* ]] || fail "get --meta says: $ERR"
+
+say "a flag overrules a variable on how a value is shown, but not one that is a condition"
+DKVCTL_OUTPUT=json expect_out 31323334 ctl get --hex plain
+DKVCTL_HEX=1 expect_out MTIzNA== ctl get --base64 plain
+DKVCTL_HEX=1 expect 0 ctl -o json get plain
+[[ $OUT == *'"value":"1234"'* ]] || fail "as JSON: $OUT"
+DKVCTL_HEX=1 DKVCTL_OUTPUT=json expect 2 ctl get plain
+expect 2 ctl -o json get --hex plain
+DKVCTL_IF_ABSENT=1 expect 2 ctl put plain 5678 --if-version 1
 expect_out 1 ctl delete plain
 
 say "delete --prefix goes over all shards in batches and needs --yes"
