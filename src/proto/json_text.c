@@ -224,7 +224,22 @@ bool json_text_is_true(struct slice value)
     return slice_eq(json_text_trim(value), slice_str("true"));
 }
 
-/* {"base64":"..."} */
+bool json_text_names_base64(struct slice value)
+{
+    struct buf scratch = {0};
+    struct slice name;
+    struct slice member;
+    size_t at = 0;
+    bool is_object = json_text_kind(value) == JSON_OBJECT;
+    bool found = false;
+    while (is_object && !found && json_text_next(value, &at, &name, &member, &scratch)) {
+        found = slice_eq(name, slice_str("base64"));
+    }
+    buf_fini(&scratch);
+    return found;
+}
+
+/* Of an object that names it: only {"base64":"..."} will do. */
 static dkv_err json_text_base64(struct slice object, struct buf *out)
 {
     struct buf scratch = {0};
@@ -233,34 +248,27 @@ static dkv_err json_text_base64(struct slice object, struct buf *out)
     struct slice value = {0};
     size_t at = 0;
     unsigned members = 0;
-    bool is_base64 = false;
     while (members < 2 && json_text_next(object, &at, &name, &value, &scratch)) {
         members++;
-        is_base64 = is_base64 || slice_eq(name, slice_str("base64"));
     }
-    dkv_err err = !is_base64 ? DKV_NOT_FOUND : DKV_OK;
-    if (is_base64 && (members > 1 || json_text_kind(value) != JSON_STRING)) {
-        err = DKV_MALFORMED;
-    }
-    if (err == DKV_OK) {
+    bool fits = members == 1 && json_text_kind(value) == JSON_STRING;
+    if (fits) {
         struct slice quoted = json_text_trim(value);
         json_text_decode(slice_of(quoted.data + 1, quoted.len - 2), &digits);
-        bool fits = digits.len == 0 || text_parse_base64(buf_slice(&digits), out) == DKV_OK;
-        err = fits ? DKV_OK : DKV_MALFORMED;
+        fits = digits.len == 0 || text_parse_base64(buf_slice(&digits), out) == DKV_OK;
     }
     buf_fini(&scratch);
     buf_fini(&digits);
-    return err;
+    return fits ? DKV_OK : DKV_MALFORMED;
 }
 
 dkv_err json_text_bytes(struct slice value, struct buf *out)
 {
     struct slice text = json_text_trim(value);
-    enum json_kind kind = json_text_kind(text);
-    if (kind == JSON_OBJECT) {
+    if (json_text_names_base64(text)) {
         return json_text_base64(text, out);
     }
-    if (kind != JSON_STRING) {
+    if (json_text_kind(text) != JSON_STRING) {
         return DKV_NOT_FOUND;
     }
     json_text_decode(slice_of(text.data + 1, text.len - 2), out);

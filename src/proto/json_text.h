@@ -36,6 +36,9 @@ bool json_text_next(struct slice object, size_t *at, struct slice *name, struct 
                     struct buf *scratch);
 bool json_text_item(struct slice array, size_t *at, struct slice *value);
 
+/* Is it an object with a member "base64"? Then it stands for bytes, or for nothing. */
+bool json_text_names_base64(struct slice value);
+
 /* Add the bytes of a string, or of {"base64":"..."}. DKV_NOT_FOUND: it is neither. DKV_MALFORMED: an object
  * with a "base64" that is none, or not alone. Check buf_ok(). */
 dkv_err json_text_bytes(struct slice value, struct buf *out) MUST_CHECK;

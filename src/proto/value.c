@@ -3,12 +3,13 @@
 
 #include "proto/json_text.h"
 
-/* The JSON text in a value that is one, without its mark; false: it is a string, or bytes. */
+/* The JSON text in a value that is one, without its mark; false: it is a string, or bytes. The form of base64
+ * is never kept as JSON, and whoever was shown it would take it for other bytes. */
 static bool value_is_json(struct slice value, struct slice *text)
 {
     size_t at;
     *text = value_unmarked(value);
-    return text->len < value.len && json_text_check(*text, &at) == NULL;
+    return text->len < value.len && json_text_check(*text, &at) == NULL && !json_text_names_base64(*text);
 }
 
 dkv_err value_from_json(struct slice text, struct buf *out)

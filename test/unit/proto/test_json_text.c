@@ -194,6 +194,8 @@ static const struct {
     {"{\"base64\":1}", DKV_MALFORMED, ""},
     {"{\"base64\":\"aGk=\",\"a\":1}", DKV_MALFORMED, ""},
     {"{\"a\":1,\"base64\":\"aGk=\"}", DKV_MALFORMED, ""},
+    {"{\"a\":1,\"b\":2,\"base64\":\"aGk=\"}", DKV_MALFORMED, ""},
+    {"{\"a\":{\"base64\":\"aGk=\"}}", DKV_NOT_FOUND, ""},
     {"{}", DKV_NOT_FOUND, ""},
     {"{\"a\":\"aGk=\"}", DKV_NOT_FOUND, ""},
     {"1", DKV_NOT_FOUND, ""},
@@ -262,6 +264,26 @@ START_TEST(a_value_is_shown_in_one_line)
 }
 END_TEST
 
+/* Shown as JSON, these would be read as other bytes, or be refused. */
+static const char *const lookalikes[] = {
+    "{\"base64\":\"aGk=\"}" MARK,
+    " {\"\\u0062ase64\": \"\"}" MARK,
+    "{\"base64\":1}" MARK,
+    "{\"a\":1,\"b\":2,\"base64\":\"aGk=\"}" MARK,
+};
+
+START_TEST(bytes_that_spell_the_base64_form_can_be_put_back_as_shown)
+{
+    struct buf shown = {0};
+    struct buf kept = {0};
+    value_put_json(slice_str(lookalikes[_i]), &shown);
+    ck_assert_int_eq(value_from_json(buf_slice(&shown), &kept), DKV_OK);
+    ck_assert_str_eq(buf_text(&kept), lookalikes[_i]);
+    buf_fini(&shown);
+    buf_fini(&kept);
+}
+END_TEST
+
 Suite *json_text_suite(void)
 {
     Suite *s = suite_create("json text");
@@ -275,6 +297,8 @@ Suite *json_text_suite(void)
     tcase_add_loop_test(t, bytes_are_a_string_or_base64, 0, sizeof strings / sizeof strings[0]);
     tcase_add_loop_test(t, a_value_comes_back_as_what_it_was, 0, sizeof values / sizeof values[0]);
     tcase_add_test(t, a_value_is_shown_in_one_line);
+    tcase_add_loop_test(t, bytes_that_spell_the_base64_form_can_be_put_back_as_shown, 0,
+                        sizeof lookalikes / sizeof lookalikes[0]);
     suite_add_tcase(s, t);
     return s;
 }
