@@ -118,7 +118,9 @@ static bool restore_send(struct restore *r, struct restore_slot *slot, const str
                     .condition = r->if_absent ? CONDITION_ABSENT : CONDITION_NONE},
         .cb = restore_on_answer,
     };
-    seen_give(r->ctl, &slot->call.request, &slot->token);
+    if (!seen_give(r->ctl, &slot->call.request, &slot->token)) {
+        return false;
+    }
     r->sent++;
     window_enter(&r->window, &slot->place, slot->text.len, session_now_us());
     client_call(session_client(r->ctl), &slot->call);

@@ -65,7 +65,8 @@ bool import_gather(struct import *m);
 /* Nothing more goes into the open part. */
 void import_seal(struct import *m);
 
-/* Send the sealed part. False: it has to wait, for room or for a key that is in flight. */
+/* Send the sealed part. False: it has to wait, for room or for a key that is in flight; or the import has
+ * stopped. */
 bool import_send(struct import *m);
 
 #endif

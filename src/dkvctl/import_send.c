@@ -209,6 +209,10 @@ bool import_send(struct import *m)
             return false;
         }
     }
+    if (!seen_give(m->ctl, &p->call.request, &p->token)) {
+        import_stop(m, out_no_memory());
+        return false;
+    }
     m->open = NULL;
     m->sealed = false;
     window_enter(&m->window, &p->place, p->text.len, now_us);
@@ -216,7 +220,6 @@ bool import_send(struct import *m)
     if (p->call.request.op == OP_MPUT) { /* a put each would have a shard remember too many of one client */
         session_identify(m->ctl, &p->call.request);
     }
-    seen_give(m->ctl, &p->call.request, &p->token);
     client_call(session_client(m->ctl), &p->call);
     return true;
 }

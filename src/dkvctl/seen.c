@@ -194,15 +194,17 @@ static bool seen_is_data(enum op op)
     return op == OP_GET || op == OP_SCAN || op == OP_MGET || op_is_write(op);
 }
 
-void seen_give(const struct ctl *ctl, struct request *req, struct buf *bytes)
+bool seen_give(const struct ctl *ctl, struct request *req, struct buf *bytes)
 {
     const struct seen *s = ctl->seen;
-    if (s != NULL && seen_is_data(req->op)) {
-        buf_reset(bytes);
-        token_encode(&s->token, bytes);
-        req->token = buf_slice(bytes);
-        req->want_token = true;
+    if (s == NULL || !seen_is_data(req->op)) {
+        return true;
     }
+    buf_reset(bytes);
+    token_encode(&s->token, bytes);
+    req->token = buf_slice(bytes);
+    req->want_token = true;
+    return buf_ok(bytes);
 }
 
 void seen_take(struct ctl *ctl, const struct request *req, const struct reply *rep)

@@ -22,8 +22,9 @@ struct seen {
  * CTL_GO, or says what is wrong and returns the exit code. */
 int seen_open(struct ctl *ctl);
 
-/* Let a read or write of data carry it; the request points into bytes, whose former content goes. */
-void seen_give(const struct ctl *ctl, struct request *req, struct buf *bytes);
+/* Let a read or write of data carry it; the request points into bytes, whose former content goes.
+ * False: no memory. The request is not to be sent then: a write would not tell what it depends on. */
+bool seen_give(const struct ctl *ctl, struct request *req, struct buf *bytes) MUST_CHECK;
 
 /* The answer to a request that was given it. */
 void seen_take(struct ctl *ctl, const struct request *req, const struct reply *rep);

@@ -382,8 +382,11 @@ dkv_err session_call(struct ctl *ctl, const struct request *req, struct reply *r
     s->call = (struct client_call){.request = *req, .cb = session_on_reply};
     s->call.request.timeout_ms = session_left_ms(s, ctl->timeout_ms);
     s->call.request.max_stale_ms = req->consistency == READ_STALE ? ctl->max_stale_ms : 0;
+    if (!seen_give(ctl, &s->call.request, &s->token)) {
+        *rep = (struct reply){.err = DKV_NO_MEMORY};
+        return rep->err;
+    }
     session_identify(ctl, &s->call.request);
-    seen_give(ctl, &s->call.request, &s->token);
     s->done = false;
     bool guards = s->on_signal == NULL;
     if (guards) {

@@ -78,6 +78,30 @@ told_right() {
 }
 each_allocation told_right incr counter
 
+# Shard and index of the first place in the token of a file (PROTOCOL.md): after version, flags, epoch and cluster.
+first_place() {
+    basenc --base64url -d "$1" 2>/dev/null | od -An -v -w1 -tu1 -j5 |
+        awk '{ printf "%s ", $1 } $1 < 128 && ++numbers == 2 { exit }'
+}
+write_cause() { quiet ctl delete "$effect" && quiet ctl --session "$DIR/writer" put "$cause" v && cp "$DIR/writer" "$DIR/brought"; }
+has_its_cause() {
+    rm -f "$DIR/reader"
+    if quiet ctl --session "$DIR/reader" get "$effect"; then
+        [[ $(first_place "$DIR/reader") == "$(first_place "$DIR/brought")" ]] || return 1
+    elif ((code == 0)); then
+        return 1
+    fi
+    write_cause
+}
+cluster_wait_spread
+cause=${KEY_OF[1]}
+effect=${KEY_OF[2]}
+write_cause || fail "the cause was not written"
+[[ $(first_place "$DIR/brought") == '1 '?* ]] || fail "the token is $(<"$DIR/brought")"
+printf '%s\tv\n' "$effect" >"$DIR/effect"
+each_allocation has_its_cause put "$effect" v --session "$DIR/writer"
+each_allocation has_its_cause mput "@$DIR/effect" --session "$DIR/writer"
+
 # The command ends the watch with 7 at the first event. One that lost its cursor would wait for the next.
 "$BIN/dkvctl" -e "$ENDPOINTS" watch w -- false 2>"$DIR/watch.err" &
 watcher=$!
