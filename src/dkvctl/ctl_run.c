@@ -190,7 +190,7 @@ static int ctl_call(struct ctl *ctl, const struct ctl_command *c, int argc, char
     session_renew(ctl);
     int code = c->run(ctl, argc, argv);
     int kept = seen_save(ctl);
-    return code == 0 ? kept : code;
+    return kept != 0 && (code == 0 || code == CTL_EXIT_MISSING) ? kept : code;
 }
 
 /* argv[1] is the first of two words; global flags may stand before the second. */

@@ -109,15 +109,14 @@ static int seen_save_file(struct ctl *ctl, struct seen *s)
 {
     struct token there;
     struct buf text = {0};
-    int code = seen_read(ctl, &there);
-    if (code != CTL_GO) {
-        return code;
+    if (seen_read(ctl, &there) != CTL_GO) {
+        return 1;
     }
     token_merge(&s->token, &there);
     token_fini(&there);
-    code = seen_format(s, &text) == DKV_OK ? seen_replace_file(ctl, buf_slice(&text)) : out_no_memory();
+    int code = seen_format(s, &text) == DKV_OK ? seen_replace_file(ctl, buf_slice(&text)) : out_no_memory();
     buf_fini(&text);
-    return code;
+    return code == 0 ? 0 : 1;
 }
 
 /* It fits a pipe, so nobody has to read yet. */

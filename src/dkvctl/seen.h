@@ -29,8 +29,8 @@ bool seen_give(const struct ctl *ctl, struct request *req, struct buf *bytes) MU
 /* The answer to a request that was given it. */
 void seen_take(struct ctl *ctl, const struct request *req, const struct reply *rep);
 
-/* Keep it in FILE, if there is one, or tell the prompt. Returns 0, or says what is wrong and returns the exit
- * code. */
+/* Keep it in FILE, if there is one, or tell the prompt. Returns 0, or says what is wrong and returns 1: the
+ * exit codes that tell more would also tell that a write was not applied. */
 int seen_save(struct ctl *ctl);
 
 /* In the middle of a command, for a program that it runs with the same FILE: each gets what the other has

@@ -55,6 +55,9 @@ if command -v strace >/dev/null; then
         "$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/kept/session" put "$key" new
     [[ $(ls "$DIR/kept") == session ]] || fail "left: $(ls "$DIR/kept")"
     cmp "$session" "$DIR/kept/session" || fail "the session was changed"
+    say "that it cannot be saved counts for more than a key that is missing: a later read might find it again"
+    expect 1 env ASAN_OPTIONS=detect_leaks=0 strace -o /dev/null -e inject=fsync:error=EIO \
+        "$BIN/dkvctl" -e "$ENDPOINTS" --session "$DIR/kept/session" get nothing
 else
     say "NOT SHOWN: needs strace"
 fi

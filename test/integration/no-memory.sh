@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Whichever allocation of dkvctl fails, it does what it does otherwise or says that it failed: what it prints is the
-# beginning of what is right, it stores nothing else than it was given, and a write that was applied is not told as refused.
+# beginning of what is right, it stores nothing else than it was given, and a write that was applied is not told as refused,
+# nor lacks what its session depends on.
 # A node ends when msgpack-c lacks memory, as it does when it lacks some itself.
 # Plain: sanitizers bring their own allocator.
 source "$(dirname "$0")/../lib/cluster.sh"
@@ -71,23 +72,32 @@ success=3 printing get none k1
 
 # 1 and 6 leave open whether it was applied.
 told_right() {
+    rm -f "$DIR/session" # without memory it becomes "now", and the next write would make its shard's so for good
     case $code:$(ctl delete counter 2>/dev/null) in
     0:1 | 1:? | 6:? | 8:0 | 134:0) return 0 ;;
     *) return 1 ;;
     esac
 }
 each_allocation told_right incr counter
+each_allocation told_right incr counter --session "$DIR/session"
 
 # Shard and index of the first place in the token of a file (PROTOCOL.md): after version, flags, epoch and cluster.
 first_place() {
-    basenc --base64url -d "$1" 2>/dev/null | od -An -v -w1 -tu1 -j5 |
-        awk '{ printf "%s ", $1 } $1 < 128 && ++numbers == 2 { exit }'
+    local text
+    text=$(<"$1")===
+    basenc --base64url -d <<<"${text:0:${#text}/4*4}" | od -An -v -w1 -tu1 -j5 |
+        awk 'numbers < 2 { printf "%s ", $1; numbers += $1 < 128 }'
 }
-write_cause() { quiet ctl delete "$effect" && quiet ctl --session "$DIR/writer" put "$cause" v && cp "$DIR/writer" "$DIR/brought"; }
+write_cause() {
+    rm -f "$DIR/writer" "$DIR/reader"
+    quiet ctl delete "$effect" || fail "the effect was not deleted"
+    quiet ctl --session "$DIR/writer" put "$cause" v || fail "the cause was not written"
+    place=$(first_place "$DIR/writer")
+    [[ $place == '1 '?* ]] || fail "the token is $(<"$DIR/writer")"
+}
 has_its_cause() {
-    rm -f "$DIR/reader"
     if quiet ctl --session "$DIR/reader" get "$effect"; then
-        [[ $(first_place "$DIR/reader") == "$(first_place "$DIR/brought")" ]] || return 1
+        [[ $(first_place "$DIR/reader") == "$place" ]] || return 1
     elif ((code == 0)); then
         return 1
     fi
@@ -96,8 +106,7 @@ has_its_cause() {
 cluster_wait_spread
 cause=${KEY_OF[1]}
 effect=${KEY_OF[2]}
-write_cause || fail "the cause was not written"
-[[ $(first_place "$DIR/brought") == '1 '?* ]] || fail "the token is $(<"$DIR/brought")"
+write_cause
 printf '%s\tv\n' "$effect" >"$DIR/effect"
 each_allocation has_its_cause put "$effect" v --session "$DIR/writer"
 each_allocation has_its_cause mput "@$DIR/effect" --session "$DIR/writer"
