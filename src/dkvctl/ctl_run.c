@@ -2,6 +2,7 @@
 #include "dkvctl/ctl.h"
 
 #include "base/buf.h"
+#include "dkvctl/data.h"
 #include "dkvctl/output.h"
 #include "dkvctl/seen.h"
 #include "dkvctl/session.h"
@@ -189,8 +190,7 @@ static int ctl_call(struct ctl *ctl, const struct ctl_command *c, int argc, char
     ctl->command = c;
     session_renew(ctl);
     int code = c->run(ctl, argc, argv);
-    int kept = seen_save(ctl);
-    return kept != 0 && (code == 0 || code == CTL_EXIT_MISSING) ? kept : code;
+    return data_worse(code, seen_save(ctl));
 }
 
 /* argv[1] is the first of two words; global flags may stand before the second. */
