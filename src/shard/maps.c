@@ -30,6 +30,7 @@ struct maps {
     struct buf bytes; /* current, encoded */
     bool lacks_file;  /* there was none at the start */
     bool doubts_file; /* it was asked for again, and not written since */
+    bool asked;       /* that was after the last job began, which may have published before the loss */
 
     struct map *next;  /* to be written after writing; NULL: none */
     bool lacks_room;   /* the disk had none for the last one that was tried: next waits */
@@ -301,78 +302,65 @@ static void maps_put_back(struct maps *m)
     m->lacks_room = true;
 }
 
-/* Nothing waits for it, so a failure ends nothing: what is in memory may be the only copy. */
-static void maps_end_again(struct maps *m, dkv_err err)
+/* Let go of a map that is not to be adopted. For the current one, written once more, nothing waits, so a
+ * failure ends nothing: what is in memory may be the only copy. */
+static void maps_drop(struct maps *m, dkv_err err)
 {
-    if (err != DKV_OK) {
-        log_warn("event=map_not_written err=\"%s\"", err_text(err));
-    }
     map_free(m->writing);
     m->writing = NULL;
-    m->again = false;
-    maps_begin(m);
+    if (!m->again) {
+        m->config.on_failure(m->config.ctx, err);
+    } else if (err != DKV_OK) {
+        log_warn("event=map_not_written err=\"%s\"", err_text(err));
+    }
 }
 
 static void maps_done(struct job *job)
 {
     struct maps *m = CONTAINER(job, struct maps, job);
-    m->doubts_file = m->doubts_file && m->result != DKV_OK;
+    m->doubts_file = m->doubts_file && (m->asked || m->result != DKV_OK);
     if (m->closing) {
         map_free(m->writing);
         m->writing = NULL;
         m->close_cb(m->close_ctx);
     } else if (m->again) {
-        maps_end_again(m, m->result);
+        maps_drop(m, m->result);
+        maps_begin(m);
     } else if (m->result == DKV_NO_SPACE) {
         maps_put_back(m);
     } else if (m->result != DKV_OK) {
-        map_free(m->writing);
-        m->writing = NULL;
-        m->config.on_failure(m->config.ctx, m->result);
+        maps_drop(m, m->result);
     } else {
         maps_adopt(m);
         maps_begin(m);
     }
 }
 
-static dkv_err maps_submit(struct maps *m)
-{
-    dkv_err err = maps_encode(m->writing, &m->file);
-    if (err == DKV_OK) {
-        m->job = (struct job){.work = maps_work, .done = maps_done};
-        m->config.jobs->ops->submit(m->config.jobs, &m->job);
-    }
-    return err;
-}
-
-/* Write what is next, unless something is being written or the owner closed meanwhile. */
+/* Write what is next, or else the current map if that was asked for; unless something is being written or the
+ * owner closed meanwhile. */
 static void maps_begin(struct maps *m)
 {
-    if (m->next == NULL || m->writing != NULL || m->closing) {
+    if ((m->next == NULL && !m->asked) || m->writing != NULL || m->closing) {
         return;
     }
-    m->writing = m->next;
+    m->again = m->next == NULL;
+    m->writing = m->again ? map_copy(m->current) : m->next;
     m->next = NULL;
-    dkv_err err = maps_submit(m);
+    m->asked = false;
+    dkv_err err = m->writing == NULL ? DKV_NO_MEMORY : maps_encode(m->writing, &m->file);
     if (err != DKV_OK) {
-        map_free(m->writing);
-        m->writing = NULL;
-        m->config.on_failure(m->config.ctx, err);
+        maps_drop(m, err);
+        return;
     }
+    m->job = (struct job){.work = maps_work, .done = maps_done};
+    m->config.jobs->ops->submit(m->config.jobs, &m->job);
 }
 
 void maps_write_again(struct maps *m)
 {
     m->doubts_file = true;
-    if (m->next != NULL || m->writing != NULL || m->closing) {
-        return;
-    }
-    m->again = true;
-    m->writing = map_copy(m->current);
-    dkv_err err = m->writing == NULL ? DKV_NO_MEMORY : maps_submit(m);
-    if (err != DKV_OK) {
-        maps_end_again(m, err);
-    }
+    m->asked = true;
+    maps_begin(m);
 }
 
 bool maps_doubt_file(const struct maps *m)

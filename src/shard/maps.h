@@ -64,8 +64,8 @@ struct slice maps_bytes(const struct maps *m);        /* the same, encoded */
  * one), DKV_NO_MEMORY. */
 dkv_err maps_offer(struct maps *m, struct slice encoded, bool decided) MUST_CHECK;
 
-/* Write the file once more, for it may be lost or damaged; it is in doubt until it has been written. A
- * failure is logged, and not tried again. */
+/* Write the file once more, for it may be lost or damaged; it is in doubt until a write that began after
+ * this call has ended well. A failure is logged, and not tried again. */
 void maps_write_again(struct maps *m);
 bool maps_doubt_file(const struct maps *m);
 

@@ -366,6 +366,51 @@ START_TEST(on_a_full_disk_a_map_waits_for_room_and_gives_way_to_a_newer_one)
 }
 END_TEST
 
+/* The job has published it, and the loop has yet to hear so: a new map, or the current one once more. */
+START_TEST(a_file_that_is_lost_right_after_it_was_written_is_written_again)
+{
+    struct rig r;
+    rig_init(&r);
+    struct map *second = later(&r, 1);
+    if (_i == 0) {
+        ck_assert_int_eq(offer(&r, second, false), DKV_OK);
+    } else {
+        maps_write_again(r.maps);
+    }
+    ck_assert(memjobs_work(r.jobs));
+    memdisk_drop(r.disk, "map");
+    maps_write_again(r.maps);
+    while (maps_doubt_file(r.maps)) {
+        ck_assert(memjobs_step(r.jobs));
+    }
+    ck_assert_uint_eq(memjobs_pending(r.jobs), 0);
+    struct map *found = NULL;
+    ck_assert_int_eq(maps_peek(memdisk_disk(r.disk), &found), DKV_OK);
+    ck_assert_uint_eq(found->epoch, _i == 0 ? 2 : 1);
+    ck_assert_uint_eq(r.adopted, _i == 0 ? 1 : 0);
+    map_free(found);
+    map_free(second);
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(a_file_that_cannot_be_written_again_stays_in_doubt_and_ends_nothing)
+{
+    struct rig r;
+    rig_init(&r);
+    memdisk_fail_call(r.disk, 0, _i == 0 ? DKV_IO : DKV_NO_SPACE);
+    maps_write_again(r.maps);
+    ck_assert(memjobs_step(r.jobs));
+    ck_assert(!memjobs_step(r.jobs));
+    ck_assert(maps_doubt_file(r.maps) && !maps_lack_room(r.maps));
+    ck_assert_int_eq(r.failure, DKV_OK);
+    maps_write_again(r.maps);
+    ck_assert(memjobs_step(r.jobs));
+    ck_assert(!maps_doubt_file(r.maps));
+    rig_fini(&r);
+}
+END_TEST
+
 START_TEST(a_start_whose_disk_fails_is_refused_and_the_next_one_begins_anew)
 {
     struct rig r = {.disk = memdisk_new(), .jobs = memjobs_new(), .first = some_map("", 0)};
@@ -397,6 +442,8 @@ Suite *maps_suite(void)
     tcase_add_test(t, every_flipped_bit_of_the_file_is_corruption_and_another_clusters_file_is_refused);
     tcase_add_test(t, a_map_that_cannot_be_written_ends_the_node);
     tcase_add_test(t, on_a_full_disk_a_map_waits_for_room_and_gives_way_to_a_newer_one);
+    tcase_add_loop_test(t, a_file_that_is_lost_right_after_it_was_written_is_written_again, 0, 2);
+    tcase_add_loop_test(t, a_file_that_cannot_be_written_again_stays_in_doubt_and_ends_nothing, 0, 2);
     tcase_add_test(t, a_start_whose_disk_fails_is_refused_and_the_next_one_begins_anew);
     suite_add_tcase(s, t);
     return s;
