@@ -160,10 +160,11 @@ static void maps_explain(const struct maps *m, dkv_err err, struct buf *why)
                    m->config.name);
         break;
     case DKV_CORRUPT:
-        buf_printf(why,
-                   "the file %s is damaged; bring the node back with: dkvctl member replace %s; if no other "
-                   "node has its data, move that file away and start again",
-                   MAPS_FILE, m->config.name);
+        buf_printf(why, "the file %s is damaged; bring the node back with: dkvctl member replace %s%s",
+                   MAPS_FILE, m->config.name,
+                   m->config.replacement
+                       ? NODE_OR_RECOVER
+                       : "; if no other node has its data, move that file away and start again");
         break;
     case DKV_LOCKED:
         buf_printf(why, "the file %s belongs to another cluster", MAPS_FILE);

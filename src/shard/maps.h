@@ -31,6 +31,7 @@ struct maps_config {
     const char *name;        /* of this node, for words to the operator; borrowed */
     bool former;             /* the directory was used before: if its file is lost, its cluster may be at the
                                 lowest feature level there is */
+    bool replacement;        /* it votes in a later life of its node, for which the first map will not do */
     uint32_t level;          /* the highest feature level this program knows */
     void *ctx;
     /* maps_current() is another one now; was is freed right after. From the loop. */

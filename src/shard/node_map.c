@@ -159,6 +159,7 @@ dkv_err node_open_map(struct node *n, struct buf *why)
         .first = n->config.map,
         .name = name,
         .former = !journal_is_new(n->journal),
+        .replacement = n->join.voting && n->join.life > 1,
         .level = n->config.feature_level,
         .ctx = n,
         .on_adopted = node_on_adopted,

@@ -118,7 +118,31 @@ START_TEST(a_directory_that_was_heard_is_known_after_a_power_cut)
 }
 END_TEST
 
-/* It was cut off when it was given up. Nobody else is there to refuse it at the next start. */
+/* The first of them is being written down when the second calls. */
+START_TEST(of_two_directories_of_one_name_the_first_is_known_after_a_power_cut)
+{
+    struct world *w = world_new(test_seed(), 3, 3, 1);
+    world_start(w, 1);
+    pass_ms(w, 100);
+    w->hosts[1].write_ms = 1000;
+    world_start(w, 3);
+    pass_ms(w, 300);
+    struct peer_identity first = w->hosts[3].node->identity;
+    world_kill(w, 3, true);
+    world_wipe(w, 3);
+    world_start(w, 3);
+    struct peer_identity second = w->hosts[3].node->identity;
+    pass_ms(w, 300);
+    ck_assert(!join_hears(&w->hosts[1].node->join, &first));
+    pass_ms(w, 5000);
+    world_kill(w, 1, true);
+    world_start(w, 1);
+    ck_assert(join_hears(&w->hosts[1].node->join, &first));
+    ck_assert(!join_hears(&w->hosts[1].node->join, &second));
+    world_free(w);
+}
+END_TEST
+
 /* As if n1 had sent the map in which that node begins anew; with time to write it. */
 static void tell_n3_of_replacement(struct world *w, uint32_t node)
 {
@@ -131,6 +155,7 @@ static void tell_n3_of_replacement(struct world *w, uint32_t node)
     map_free(next);
 }
 
+/* It was cut off when it was given up. Nobody else is there to refuse it at the next start. */
 START_TEST(a_node_that_learns_it_was_given_up_ends_and_does_not_start_again)
 {
     struct world *w = running(3, 1);
@@ -153,6 +178,82 @@ START_TEST(a_node_that_cannot_write_a_new_map_ends)
     tell_n3_of_replacement(w, 2);
     ck_assert_uint_eq(w->hosts[3].ended, FATAL_STORAGE);
     ck_assert_ptr_nonnull(strstr(w->hosts[3].why, "the cluster map could not be written"));
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_node_that_cannot_write_its_first_map_ends)
+{
+    struct world *w = world_new(test_seed(), 1, 1, 1);
+    memdisk_fail_call(w->hosts[1].files, 0, DKV_IO);
+    world_start(w, 1);
+    pass_ms(w, 1000);
+    ck_assert_uint_eq(w->hosts[1].ended, FATAL_STORAGE);
+    ck_assert_ptr_nonnull(strstr(w->hosts[1].why, "the cluster map could not be written"));
+    world_free(w);
+}
+END_TEST
+
+static void give_up_n3(struct world *w)
+{
+    struct asked a;
+    struct request r = replacement("n3");
+    ask(w, 1, &r, &a);
+    ck_assert_msg(a.reply.err == DKV_OK, "%s: %s", err_text(a.reply.err), a.detail);
+}
+
+/* n3 was given up, and has just started with an empty directory. */
+static struct world *replacing_n3(void)
+{
+    struct world *w = running(3, 1);
+    world_kill(w, 3, false);
+    world_wipe(w, 3);
+    pass_ms(w, 1000);
+    give_up_n3(w);
+    world_start(w, 3);
+    return w;
+}
+
+/* It is not up until it votes, so nothing stands against that. Its journal is slower than its map. */
+START_TEST(a_directory_that_is_given_up_while_it_begins_to_vote_begins_the_next_life)
+{
+    struct world *w = replacing_n3();
+    struct host *h = &w->hosts[3];
+    h->write_ms = 2000;
+    for (uint64_t end = w->now_ms + 20000; h->node->voting_batch == 0;) {
+        ck_assert(world_step(w, end));
+    }
+    give_up_n3(w);
+    pass_ms(w, 500);
+    ck_assert(h->node->voting_life == 2 && node_map(h->node)->epoch == 3);
+    h->write_ms = 0;
+    pass_ms(w, 10000);
+    world_kill(w, 3, true);
+    world_start(w, 3);
+    pass_ms(w, 3000);
+    ck_assert_msg(h->up, "%s", h->why);
+    world_kill(w, 1, false);
+    ck_assert_int_eq(put_at(w, 3), DKV_OK);
+    world_free(w);
+}
+END_TEST
+
+/* The first map, which any node can compute, names the replicas of the life before. */
+START_TEST(a_replacement_whose_map_is_lost_or_damaged_is_sent_to_recover)
+{
+    struct world *w = replacing_n3();
+    struct host *h = &w->hosts[3];
+    pass_ms(w, 5000);
+    ck_assert(node_is_voting(h->node));
+    world_kill(w, 3, false);
+    if (_i == 0) {
+        memdisk_drop(h->files, "map");
+    } else {
+        memdisk_flip(h->files, "map", 100);
+    }
+    world_start(w, 3);
+    ck_assert_int_eq(h->open_err, DKV_CORRUPT);
+    ck_assert_msg(strstr(h->why, NODE_OR_RECOVER) != NULL, "%s", h->why);
     world_free(w);
 }
 END_TEST
@@ -289,8 +390,12 @@ Suite *lives_suite(void)
     tcase_add_test(t, a_lost_disk_is_refused_also_by_nodes_that_were_started_again);
     tcase_add_loop_test(t, a_node_that_has_begun_to_vote_knows_so_after_a_power_cut, 1, 9);
     tcase_add_loop_test(t, a_directory_that_was_heard_is_known_after_a_power_cut, 1, 9);
+    tcase_add_test(t, of_two_directories_of_one_name_the_first_is_known_after_a_power_cut);
     tcase_add_test(t, a_node_that_learns_it_was_given_up_ends_and_does_not_start_again);
     tcase_add_test(t, a_node_that_cannot_write_a_new_map_ends);
+    tcase_add_test(t, a_node_that_cannot_write_its_first_map_ends);
+    tcase_add_test(t, a_directory_that_is_given_up_while_it_begins_to_vote_begins_the_next_life);
+    tcase_add_loop_test(t, a_replacement_whose_map_is_lost_or_damaged_is_sent_to_recover, 0, 2);
     tcase_add_loop_test(t, of_two_replacements_at_once_only_one_is_made, 0, 2);
     tcase_add_test(t, a_node_without_the_shard_does_not_wait_for_a_replacement_that_does_not_vote_yet);
     tcase_add_test(t, raft_is_heard_only_from_the_senders_node_and_by_the_replica_it_is_for);
