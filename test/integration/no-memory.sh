@@ -110,6 +110,11 @@ write_cause
 printf '%s\tv\n' "$effect" >"$DIR/effect"
 each_allocation has_its_cause put "$effect" v --session "$DIR/writer"
 each_allocation has_its_cause mput "@$DIR/effect" --session "$DIR/writer"
+expect 0 ctl delete k1 k2 "$cause" # the backup is to have the effect alone
+expect 0 ctl put "$effect" v
+expect 0 ctl backup "$DIR/backup"
+write_cause
+each_allocation has_its_cause restore "$DIR/backup" --overwrite --session "$DIR/writer"
 
 # The command ends the watch with 7 at the first event. One that lost its cursor would wait for the next.
 "$BIN/dkvctl" -e "$ENDPOINTS" watch w -- false 2>"$DIR/watch.err" &

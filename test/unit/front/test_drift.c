@@ -544,6 +544,20 @@ START_TEST(pieces_that_nobody_waits_for_do_not_get_into_the_file)
 }
 END_TEST
 
+/* As when it has fallen behind the leader's log meanwhile: that snapshot ends the doubt, too. */
+START_TEST(a_repair_gives_way_to_an_offer_of_its_leader)
+{
+    uint32_t node = rebuilding();
+    const struct fetch *f = fetch_at(node);
+    await_fetch(node, FETCH_ASKING);
+    for (uint64_t end = world->now_ms + FOUND_MS; f->repair; step_before(end)) {
+        offer_snapshot(world, node, SHARD, world_leader(world, SHARD), 1000); /* again and again */
+    }
+    ck_assert_uint_eq(stats_at(node)->installed, 0);
+    expect_repair(node); /* though there is no such file */
+}
+END_TEST
+
 /* More is written during the fetch than one turn applies to the new state. */
 START_TEST(a_state_is_rebuilt_at_the_first_attempt_however_much_is_written_meanwhile)
 {
@@ -728,6 +742,7 @@ Suite *drift_suite(void)
     tcase_add_test(t, a_snapshot_from_before_the_verdict_ends_no_doubt);
     tcase_add_test(t, a_state_that_was_fetched_is_not_given_for_a_repair_until_it_is_checked);
     tcase_add_test(t, pieces_that_nobody_waits_for_do_not_get_into_the_file);
+    tcase_add_test(t, a_repair_gives_way_to_an_offer_of_its_leader);
     tcase_add_test(t, a_state_is_rebuilt_at_the_first_attempt_however_much_is_written_meanwhile);
     tcase_add_test(t, a_doubt_ends_only_when_its_end_is_on_the_disk);
     tcase_add_test(t, a_repair_waits_for_a_snapshot_of_its_own_replica_and_leaves_that_alone);
