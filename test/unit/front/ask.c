@@ -193,6 +193,14 @@ struct request replacement(const char *node)
     return (struct request){.op = OP_REPLACE, .key = slice_str(node), .timeout_ms = 3000};
 }
 
+void give_up(struct world *w, uint32_t node, const char *name)
+{
+    struct asked a;
+    struct request r = replacement(name);
+    ask(w, node, &r, &a);
+    ck_assert_msg(a.reply.err == DKV_OK, "%s: %s", err_text(a.reply.err), a.detail);
+}
+
 struct request handover(uint32_t shard, const char *node)
 {
     return (struct request){.op = OP_TRANSFER, .shard = shard, .key = slice_str(node), .timeout_ms = 3000};

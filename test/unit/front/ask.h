@@ -32,6 +32,9 @@ dkv_err put_at(struct world *w, uint32_t node);
 /* The same of a delete of that key. */
 dkv_err delete_at(struct world *w, uint32_t node, const char *key);
 
+/* Ask that node for "member replace" of the one of that name: it has to be done. */
+void give_up(struct world *w, uint32_t node, const char *name);
+
 /* n words that do not compress. */
 void fill_noise(struct rng *rng, uint64_t *words, size_t n);
 

@@ -259,14 +259,11 @@ END_TEST
 START_TEST(a_node_whose_disk_was_lost_comes_back_with_all_data)
 {
     struct world *w = running(3, 3);
-    struct asked a;
     put_keys(w, 1, "before");
     world_kill(w, 3, true);
     world_wipe(w, 3);
     pass_ms(w, 2000);
-    struct request r = replacement("n3");
-    ask(w, 2, &r, &a);
-    ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+    give_up(w, 2, "n3");
     ck_assert_uint_eq(world_map(w)->epoch, 2);
     put_keys(w, 1, "meanwhile");
     world_start(w, 3);
@@ -338,15 +335,12 @@ END_TEST
 START_TEST(a_node_can_be_given_up_again_and_again)
 {
     struct world *w = running(3, 2);
-    struct asked a;
     put_keys(w, 1, "v");
     for (uint32_t life = 2; life <= 4; life++) {
         world_kill(w, 2, true);
         world_wipe(w, 2);
         pass_ms(w, 2000);
-        struct request r = replacement("n2");
-        ask(w, 1, &r, &a);
-        ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+        give_up(w, 1, "n2");
         world_start(w, 2);
         wait_for_members(w);
         ck_assert_uint_eq(map_node(world_map(w), 2)->life, life);
@@ -367,13 +361,10 @@ END_TEST
 START_TEST(the_directory_a_node_had_before_it_was_given_up_is_refused)
 {
     struct world *w = running(3, 2);
-    struct asked a;
     put_keys(w, 1, "v");
     world_kill(w, 3, false); /* the disk is well, but the operator thinks it lost */
     pass_ms(w, 2000);
-    struct request r = replacement("n3");
-    ask(w, 1, &r, &a);
-    ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+    give_up(w, 1, "n3");
     world_start(w, 3);
     pass_ms(w, 3000);
     ck_assert_uint_eq(w->hosts[3].ended, FATAL_LOCKED);
@@ -458,14 +449,11 @@ START_TEST(a_replacement_goes_on_whoever_crashes)
 {
     for (uint32_t victim = 1; victim <= 2; victim++) {
         struct world *w = running(3, 3);
-        struct asked a;
         put_keys(w, 1, "v");
         world_kill(w, 3, true);
         world_wipe(w, 3);
         pass_ms(w, 2000);
-        struct request r = replacement("n3");
-        ask(w, 3 - victim, &r, &a);
-        ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+        give_up(w, 3 - victim, "n3");
         world_start(w, 3);
         for (unsigned i = 0; i < 20; i++) {
             pass_ms(w, 40 + 17 * i);

@@ -194,14 +194,6 @@ START_TEST(a_node_that_cannot_write_its_first_map_ends)
 }
 END_TEST
 
-static void give_up_n3(struct world *w)
-{
-    struct asked a;
-    struct request r = replacement("n3");
-    ask(w, 1, &r, &a);
-    ck_assert_msg(a.reply.err == DKV_OK, "%s: %s", err_text(a.reply.err), a.detail);
-}
-
 /* n3 was given up, and has just started with an empty directory. */
 static struct world *replacing_n3(void)
 {
@@ -209,7 +201,7 @@ static struct world *replacing_n3(void)
     world_kill(w, 3, false);
     world_wipe(w, 3);
     pass_ms(w, 1000);
-    give_up_n3(w);
+    give_up(w, 1, "n3");
     world_start(w, 3);
     return w;
 }
@@ -223,7 +215,7 @@ START_TEST(a_directory_that_is_given_up_while_it_begins_to_vote_begins_the_next_
     for (uint64_t end = w->now_ms + 20000; h->node->voting_batch == 0;) {
         ck_assert(world_step(w, end));
     }
-    give_up_n3(w);
+    give_up(w, 1, "n3");
     pass_ms(w, 500);
     ck_assert(h->node->voting_life == 2 && node_map(h->node)->epoch == 3);
     h->write_ms = 0;

@@ -736,9 +736,7 @@ START_TEST(a_token_of_a_newer_map_costs_a_quorum_until_that_is_here)
     ck_assert_str_eq(r.a.value, "v");
     ck_assert_int_eq(r.a.reply.consistency, READ_LINEARIZABLE);
     reader_put(&r, node, "k", "w");
-    struct request replace = replacement("n3");
-    ask(r.w, 3 - node, &replace, &r.a);
-    ck_assert_msg(r.a.reply.err == DKV_OK, "%s", r.a.detail);
+    give_up(r.w, 3 - node, "n3");
     pass_ms(r.w, 100);
     reader_get(&r, node, "k");
     ck_assert_str_eq(r.a.value, "w");

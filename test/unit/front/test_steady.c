@@ -38,16 +38,13 @@ static void keep_writing(const struct request *q, unsigned n, uint64_t ms)
 
 START_TEST(a_replacement_that_is_far_away_becomes_a_voter)
 {
-    struct asked a;
     uint64_t voters[REPLICAS_MAX];
     struct request p = put("k", "v");
     world = running_large(3, 1);
     world_kill(world, 3, true);
     world_wipe(world, 3);
     pass_ms(world, 5000);
-    struct request replace = replacement("n3");
-    ask(world, 1, &replace, &a);
-    ck_assert_msg(a.reply.err == DKV_OK, "%s", a.detail);
+    give_up(world, 1, "n3");
     net_sim_move(world->net, 3, 40);
     keep_writing(&p, 40, 200);
     world_start(world, 3);
