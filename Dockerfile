@@ -15,7 +15,7 @@ FROM debian:bookworm-slim
 COPY --from=build /etc/apt/sources.list.d/dkv-backports.list /etc/apt/sources.list.d/
 RUN apt-get -qq update \
     && DEBIAN_FRONTEND=noninteractive apt-get -qq install --no-install-recommends \
-        libedit2 libjansson4 liblz4-1 libmicrohttpd12 libmsgpackc2 libraft0/bookworm-backports libuv1 libxxhash0 \
+        libedit2 libjansson4 liblz4-1 libmicrohttpd12 libmsgpackc2 libraft0/bookworm-backports liburing2 libuv1 libxxhash0 \
     && apt-get clean \
     && rm -rf /var/lib/apt/lists/* /var/log/apt /var/log/dpkg.log \
     && install -d -m 0700 -o 10001 -g 10001 /var/lib/dkv

@@ -40,6 +40,7 @@ AC_DEFUN([DKV_REQUIRE],
   [PKG_CHECK_MODULES([$1], [$2], [], [AC_MSG_ERROR([$2 is missing: install the Debian package $3])])])
 
 DKV_REQUIRE([UV], [libuv >= 1.42], [libuv1-dev])
+DKV_REQUIRE([URING], [liburing >= 2.1], [liburing-dev])
 DKV_REQUIRE([RAFT], [raft >= 0.22.1],
   [libraft-dev 0.22.1 from bookworm-backports (older versions lose acknowledged writes)])
 dnl msgpack-c calls itself "msgpack" up to 4.x and "msgpack-c" later.

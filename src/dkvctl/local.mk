@@ -63,4 +63,4 @@ dkvctl_SOURCES = \
 	src/dkvctl/workload.c src/dkvctl/workload.h
 dkvctl_LDFLAGS = $(HARDEN_LDFLAGS)
 dkvctl_LDADD = libchaos.a libclient.a libbackup.a librecover.a libshard.a librepl.a libnet.a libwal.a libpeer.a libstore.a libtopo.a libhistory.a libproto.a libbase.a \
-	$(UV_LIBS) $(MSGPACK_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) $(EDIT_LIBS) -lm
+	$(UV_LIBS) $(URING_LIBS) $(MSGPACK_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) $(EDIT_LIBS) -lm

@@ -14,7 +14,7 @@ dkvd_SOURCES = \
 	src/dkvd/server.h
 dkvd_LDFLAGS = $(HARDEN_LDFLAGS)
 dkvd_LDADD = libfront.a libpages.a libshard.a librepl.a libwal.a libpeer.a libnet.a libstore.a libtopo.a libproto.a libbase.a \
-	$(UV_LIBS) $(RAFT_LIBS) $(MSGPACK_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) $(MICROHTTPD_LIBS)
+	$(UV_LIBS) $(URING_LIBS) $(RAFT_LIBS) $(MSGPACK_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) $(MICROHTTPD_LIBS)
 
 # systemd looks below lib, whatever libdir is called, and knows no variables in a path.
 systemdunitdir = $(prefix)/lib/systemd/system

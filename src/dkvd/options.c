@@ -12,7 +12,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#define ROWS                 31u
+#define ROWS                 32u
 #define STRANGERS_MAX        20u
 #define SHOWN_MAX            200u
 #define FLOOR_PERCENT_MOST   50u
@@ -55,6 +55,8 @@ static void options_rows(struct settings *s, struct arg rows[ROWS])
          .number = &s->snapshot_bytes},
         {"disk-floor", 0, ARG_TEXT, "SIZE|N%", "5%",
          "with less free on the disk writes are refused; 0: never for that", .text = &s->disk_floor},
+        {"no-io-uring", 0, ARG_SWITCH, NULL, NULL, "write the journal by a thread, also when it is busy",
+         .on = &s->no_io_uring},
         {"drift-check", 0, ARG_DURATION, "TIME", "5m",
          "how often the replicas of a shard are compared; 0s: never", .number = &s->drift_check_ms},
         {"max-conns", 0, ARG_U64, "N", "10000", "connections of clients (*)", .number = &s->max_conns},

@@ -34,6 +34,7 @@ struct settings {
     bool log_requests;
     uint64_t slow_ms; /* 0: no request is slow */
     const char *disk_floor;
+    bool no_io_uring;
     uint64_t shards;
     uint64_t replicas; /* 0: as many as suit the number of nodes */
     uint64_t vnodes;

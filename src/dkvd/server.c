@@ -433,24 +433,26 @@ static int server_lock(struct server *s)
     return 0;
 }
 
-static dkv_err server_open_disk(struct server *s, const char *directory, struct disk **out, struct buf *why)
-{
-    struct buf path = {0};
-    buf_printf(&path, "%s/%s", s->options->settings.data_dir, directory);
-    dkv_err err = net_disk_open(s->net, buf_text(&path), out, why);
-    buf_fini(&path);
-    return err;
-}
-
 static int server_open_disks(struct server *s)
 {
+    const struct settings *settings = &s->options->settings;
+    struct buf journal = {0};
+    struct buf files = {0};
     struct buf why = {0};
-    dkv_err err = net_sync_directory(s->options->settings.data_dir, &why);
-    err = err == DKV_OK ? server_open_disk(s, "journal", &s->disk, &why) : err;
-    err = err == DKV_OK ? server_open_disk(s, "snapshots", &s->files, &why) : err;
+    buf_printf(&journal, "%s/journal", settings->data_dir);
+    buf_printf(&files, "%s/snapshots", settings->data_dir);
+    dkv_err err = net_sync_directory(settings->data_dir, &why);
+    if (err == DKV_OK) {
+        err = net_disk_open_journal(s->net, buf_text(&journal), !settings->no_io_uring, &s->disk, &why);
+    }
+    if (err == DKV_OK) {
+        err = net_disk_open(s->net, buf_text(&files), &s->files, &why);
+    }
     if (err != DKV_OK) {
         log_error("event=start_failed reason=\"%s\"", buf_text(&why));
     }
+    buf_fini(&journal);
+    buf_fini(&files);
     buf_fini(&why);
     return err == DKV_OK ? 0 : FATAL_STORAGE;
 }

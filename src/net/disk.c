@@ -1,8 +1,9 @@
 /* disk.c - base/disk.h over a directory, with system calls on libuv's thread pool.
  *
  * Names are opened relative to one descriptor of the directory, so that nobody can move it away underneath,
- * and symbolic links are not followed. A write is one job: the bytes, then fdatasync(). Files are made one
- * after the other, which is all a journal asks for and leaves the pool to the writes.
+ * and symbolic links are not followed. A write is one job: the bytes, then fdatasync(); those of a busy
+ * journal may do without the pool (direct.h). Files are made one after the other, which is all a journal asks
+ * for and leaves the pool to the writes.
  *
  * What can go wrong: any failed write or sync is reported once and not tried again: after a failed fsync the
  * kernel may have dropped the pages and would call a second one a success. A file that could not be made
@@ -12,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/direct.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -31,6 +33,7 @@ struct net_disk {
     int access;        /* to its files: O_RDWR or O_RDONLY */
     bool counts_links; /* its file system does so for directories, not every one does */
     uint8_t *zeroes;
+    struct direct *direct; /* NULL: all writes go to the pool */
 
     /* making: one at a time, the others wait in order, linked by their backend field */
     uv_work_t work;
@@ -219,15 +222,26 @@ static int disk_pwrite_all(int fd, struct slice data, uint64_t offset)
     return 0;
 }
 
+/* The errno of a write that was made durable. Somebody may have removed the file: what is in it then ends
+ * with this process. */
+static int disk_check_written(const struct net_file *f)
+{
+    return f->counts_links && !disk_is_linked(f->fd) ? ENOENT : 0;
+}
+
+static void disk_end_write(struct net_file *f, int number)
+{
+    struct disk_write *req = f->writing;
+    f->writing = NULL;
+    req->cb(req, number == 0 ? DKV_OK : disk_error("write", f->name, number));
+}
+
 static void disk_on_write_work(uv_work_t *work)
 {
     struct net_file *f = work->data;
     f->write_errno = disk_pwrite_all(f->fd, f->writing->data, f->writing->offset);
-    if (f->write_errno == 0 && fdatasync(f->fd) < 0) {
-        f->write_errno = errno;
-    }
-    if (f->write_errno == 0 && f->counts_links && !disk_is_linked(f->fd)) {
-        f->write_errno = ENOENT; /* somebody removed it: what is in it ends with this process */
+    if (f->write_errno == 0) {
+        f->write_errno = fdatasync(f->fd) < 0 ? errno : disk_check_written(f);
     }
 }
 
@@ -235,19 +249,34 @@ static void disk_on_write_done(uv_work_t *work, int status)
 {
     (void)status; /* never canceled */
     struct net_file *f = work->data;
-    struct disk_write *req = f->writing;
-    dkv_err err = f->write_errno == 0 ? DKV_OK : disk_error("write", f->name, f->write_errno);
-    f->writing = NULL;
-    req->cb(req, err);
+    disk_end_write(f, f->write_errno);
+}
+
+static void disk_write_by_pool(struct net_file *f)
+{
+    int rc = uv_queue_work(&f->disk->net->loop, &f->work, disk_on_write_work, disk_on_write_done);
+    ensure(rc == 0);
+}
+
+static void disk_on_direct(void *ctx, int number)
+{
+    struct net_file *f = ctx;
+    if (number == EAGAIN) {
+        disk_write_by_pool(f);
+    } else {
+        disk_end_write(f, number == 0 ? disk_check_written(f) : number);
+    }
 }
 
 static void disk_write(struct disk_file *file, struct disk_write *req)
 {
     struct net_file *f = disk_file_of(file);
+    struct net_disk *d = f->disk;
     ensure(f->writing == NULL);
     f->writing = req;
-    int rc = uv_queue_work(&f->disk->net->loop, &f->work, disk_on_write_work, disk_on_write_done);
-    ensure(rc == 0);
+    if (d->direct == NULL || !direct_write(d->direct, f->fd, req, net_now_ms(d->net), f)) {
+        disk_write_by_pool(f);
+    }
 }
 
 /* Synced piece by piece: one sync of the whole file would make the writes of others to this disk wait behind
@@ -323,6 +352,9 @@ static int disk_make_file(const struct net_disk *d, const struct disk_make *req)
         return errno;
     }
     int number = disk_fill(d, fd, req->bytes);
+    if (d->direct != NULL) { /* to write past cached pages the kernel needs a thread of its own */
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    }
     close(fd);
     if (number == 0 && fsync(d->dir) < 0) {
         number = errno;
@@ -460,6 +492,9 @@ static void disk_close_file(struct disk_file *file)
 {
     struct net_file *f = disk_file_of(file);
     ensure(f->writing == NULL);
+    if (f->disk->direct != NULL) {
+        direct_forget(f->disk->direct, f->fd);
+    }
     close(f->fd);
     mem_free(f);
 }
@@ -564,10 +599,38 @@ dkv_err net_disk_open_to_read(struct net *n, const char *path, struct disk **out
     return disk_new(n, path, O_RDONLY, out, why);
 }
 
+dkv_err net_disk_open_journal(struct net *n, const char *path, bool uring, struct disk **out, struct buf *why)
+{
+    struct buf names = {0};
+    dkv_err err = net_disk_open(n, path, out, why);
+    if (err != DKV_OK) {
+        return err;
+    }
+    struct net_disk *d = disk_of(*out);
+    err = disk_list(*out, &names);
+    for (size_t at = 0; err == DKV_OK && at < names.len; at += strlen((const char *)names.data + at) + 1) {
+        direct_await(d->dir, (const char *)names.data + at);
+    }
+    buf_fini(&names);
+    if (err != DKV_OK) {
+        buf_printf(why, "cannot list the directory %s: %s", path, err_text(err));
+        net_disk_close(*out);
+        *out = NULL;
+        return err;
+    }
+    const char *reason = "it is switched off";
+    d->direct = uring ? direct_new(&n->loop, d->dir, disk_on_direct, &reason) : NULL;
+    if (d->direct == NULL) {
+        log_info("event=io_uring_unused reason=\"%s\"", reason);
+    }
+    return DKV_OK;
+}
+
 void net_disk_close(struct disk *disk)
 {
     struct net_disk *d = disk_of(disk);
     ensure(d->making == NULL);
+    direct_close(d->direct);
     close(d->dir);
     mem_free(d->zeroes);
     mem_free(d);

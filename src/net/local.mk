@@ -2,6 +2,8 @@
 noinst_LIBRARIES += libnet.a
 libnet_a_SOURCES = \
 	src/net/dial.c \
+	src/net/direct.c \
+	src/net/direct.h \
 	src/net/disk.c \
 	src/net/jobs.c \
 	src/net/listen.c \

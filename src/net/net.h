@@ -98,7 +98,15 @@ dkv_err net_disk_open(struct net *n, const char *path, struct disk **out, struct
 
 /* The same for one who only reads: nothing is made or synced, and no file needs to be writable. */
 dkv_err net_disk_open_to_read(struct net *n, const char *path, struct disk **out, struct buf *why) MUST_CHECK;
-void net_disk_close(struct disk *d); /* no request may be pending, no file open */
+
+/* The same for a journal. It blocks until no write of an earlier process can land there any more, however
+ * long that takes. With uring, writes that follow each other closely do without the pool where the machine
+ * allows it (direct.h). Its files are opened and closed by the loop's thread alone. */
+dkv_err net_disk_open_journal(struct net *n, const char *path, bool uring, struct disk **out,
+                              struct buf *why) MUST_CHECK;
+
+/* No request may be pending, no file open. Before net_free(). */
+void net_disk_close(struct disk *d);
 
 /* The seam to the thread pool; lives as long as n. net_run() does not return before every job submitted, also
  * after net_stop(), has had its done. */

@@ -18,4 +18,4 @@ bench_journal_LDADD = libwal.a libbase.a $(LZ4_LIBS)
 # Not installed and no test: what the loop and the journal feel of a snapshot that is written.
 noinst_PROGRAMS += bench_pause
 bench_pause_SOURCES = test/bench/pause.c
-bench_pause_LDADD = libwal.a libnet.a libstore.a libtopo.a libproto.a libbase.a $(UV_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) -lpthread
+bench_pause_LDADD = libwal.a libnet.a libstore.a libtopo.a libproto.a libbase.a $(UV_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) -lpthread

@@ -4,6 +4,7 @@ AM_TESTS_ENVIRONMENT = BIN='$(abs_top_builddir)'; export BIN;
 integration_tests = \
 	test/integration/backup.sh \
 	test/integration/bench.sh \
+	test/integration/busy-journal.sh \
 	test/integration/check.sh \
 	test/integration/chaos-can-fail.sh \
 	test/integration/chaos-many-shards.sh \

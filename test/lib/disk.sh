@@ -9,7 +9,8 @@
 #   disk_rot NAME FILE     the first block of a file that was synced becomes zeroes on the disk; not in the kernel's cache
 #   disk_inject NAME CALLS FAULT [FILE]
 #                          from now on system calls of a node that runs do what FAULT says: error=EIO, as in strace(1);
-#                          all of them, or those for that file
+#                          all of them, or those for that file. A journal that is busy at that moment makes none until
+#                          it has had a pause (src/net/direct.h)
 #   disk_slow NAME MS      each sync takes so much longer
 #   disk_let_go            no call is meddled with any more
 # shellcheck shell=bash disable=SC2034,SC2154  # variables of cluster.sh, and for the scripts that source this
@@ -69,8 +70,8 @@ disk_cut_power() {
         kill -KILL "${PIDS[$name]}" 2>/dev/null || true
         wait "${PIDS[$name]}" 2>/dev/null || true
         unset "PIDS[$name]"
+        wait_until 10 "what $name has left under way to end" quiet umount "$DIR/$name"
     done
-    umount "${dirs[@]}"
     MOUNTS=()
     disk_mount
 }

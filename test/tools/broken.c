@@ -16,6 +16,7 @@
  */
 #include "front/promise.h"
 #include "front/router.h"
+#include "net/direct.h"
 #include "shard/node_internal.h"
 #include "shard/replica_internal.h"
 #include "wal/batch.h"
@@ -47,6 +48,8 @@ int __real_fdatasync(int fd);
 int __wrap_fdatasync(int fd);
 int __real_fsync(int fd);
 int __wrap_fsync(int fd);
+bool __real_direct_write(struct direct *d, int fd, const struct disk_write *req, uint64_t now_ms, void *ctx);
+bool __wrap_direct_write(struct direct *d, int fd, const struct disk_write *req, uint64_t now_ms, void *ctx);
 bool __real_batch_decode(struct slice at, uint32_t seed, uint64_t generation, struct batch_header *out);
 bool __wrap_batch_decode(struct slice at, uint32_t seed, uint64_t generation, struct batch_header *out);
 bool __real_batch_find(struct slice at, uint64_t *offset, uint32_t seed, uint64_t generation,
@@ -133,6 +136,11 @@ int __wrap_fdatasync(int fd)
 int __wrap_fsync(int fd)
 {
     return broken("syncs") ? 0 : __real_fsync(fd);
+}
+
+bool __wrap_direct_write(struct direct *d, int fd, const struct disk_write *req, uint64_t now_ms, void *ctx)
+{
+    return !broken("syncs") && __real_direct_write(d, fd, req, now_ms, ctx);
 }
 
 /* The segment in which there was damage. */

@@ -25,7 +25,7 @@ abuse_LDADD = libbase.a
 # flips is for test/integration/damaged-journal.sh.
 noinst_PROGRAMS += flips
 flips_SOURCES = test/tools/flips.c
-flips_LDADD = libnet.a libwal.a libbase.a $(UV_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS)
+flips_LDADD = libnet.a libwal.a libbase.a $(UV_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS)
 
 # relay is for scripts/slow-follower and what else needs a bad network between real processes.
 noinst_PROGRAMS += relay
@@ -38,7 +38,7 @@ dkvd_broken_SOURCES = $(dkvd_SOURCES) test/tools/broken.c
 dkvd_broken_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=replica_wants_round -Wl,--wrap=replica_drain -Wl,--wrap=promise_make \
 	-Wl,--wrap=node_disk_admit -Wl,--wrap=fdatasync -Wl,--wrap=fsync -Wl,--wrap=state_next_expiry -Wl,--wrap=watch_route \
 	-Wl,--wrap=batch_decode -Wl,--wrap=batch_find -Wl,--wrap=batch_has_body -Wl,--wrap=age_tell \
-	-Wl,--wrap=replica_round_begin
+	-Wl,--wrap=replica_round_begin -Wl,--wrap=direct_write
 dkvd_broken_LDADD = $(dkvd_LDADD)
 
 # everycall is compiled by test/integration/libdkv.sh, against the installed library.

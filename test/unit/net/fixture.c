@@ -46,10 +46,15 @@ void fixture_port(struct address *a)
     *a = (struct address){.host = "127.0.0.1", .port = ntohs(at.sin_port)};
 }
 
-void fixture_mkdir(char *path, size_t n)
+const char *fixture_tmpdir(void)
 {
     const char *base = getenv("TMPDIR");
-    snprintf(path, n, "%s/dkv-net-XXXXXX", base == NULL ? "/tmp" : base);
+    return base == NULL ? "/tmp" : base;
+}
+
+void fixture_mkdir(char *path, size_t n)
+{
+    snprintf(path, n, "%s/dkv-net-XXXXXX", fixture_tmpdir());
     ck_assert_ptr_nonnull(mkdtemp(path));
 }
 

@@ -8,7 +8,9 @@ struct net *fixture_loop(void);       /* stops, and fails the test, after ten se
 void fixture_free(struct net *n);     /* stop, run to the end, free */
 void fixture_port(struct address *a); /* 127.0.0.1 and a port nobody has */
 
-/* A new empty directory; removed, with the files in it, by fixture_rmdir(). */
+const char *fixture_tmpdir(void);
+
+/* A new empty directory in there; removed, with the files in it, by fixture_rmdir(). */
 void fixture_mkdir(char *path, size_t n);
 void fixture_rmdir(const char *path);
 

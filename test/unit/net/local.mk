@@ -7,6 +7,7 @@ test_net_SOURCES = \
 	test/unit/net/fixture.h \
 	test/unit/net/main.c \
 	test/unit/net/test_dial.c \
+	test/unit/net/test_direct.c \
 	test/unit/net/test_disk.c \
 	test/unit/net/test_jobs.c \
 	test/unit/net/test_lockfile.c \
@@ -16,4 +17,4 @@ test_net_SOURCES = \
 	test/unit/net/test_tcp.c \
 	test/unit/net/test_web.c \
 	test/unit/net/test_web_turns.c
-test_net_LDADD = libnet.a libbase.a $(UV_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) $(MICROHTTPD_LIBS) $(CHECK_LIBS)
+test_net_LDADD = libnet.a libbase.a $(UV_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS) $(MICROHTTPD_LIBS) $(CHECK_LIBS)

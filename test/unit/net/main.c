@@ -8,6 +8,7 @@ Suite *tcp_suite(void);
 Suite *lowat_suite(void);
 Suite *dial_suite(void);
 Suite *disk_suite(void);
+Suite *direct_suite(void);
 Suite *jobs_suite(void);
 Suite *lockfile_suite(void);
 Suite *process_suite(void);
@@ -21,6 +22,7 @@ int main(void)
     srunner_add_suite(runner, lowat_suite());
     srunner_add_suite(runner, dial_suite());
     srunner_add_suite(runner, disk_suite());
+    srunner_add_suite(runner, direct_suite());
     srunner_add_suite(runner, jobs_suite());
     srunner_add_suite(runner, lockfile_suite());
     srunner_add_suite(runner, process_suite());
