@@ -6,9 +6,9 @@
  *   3. direct_submit    the window goes to the kernel
  *   4. direct_on_ready  the ring tells how that has ended
  *
- * What can go wrong: (2) no descriptor, no /proc, somebody has the lock: the run begins anew. (3, 4) The
- * kernel does not take the write, or not all of it: this one and all later ones are the caller's. (4) It
- * fails: that is told, and never tried again. */
+ * What can go wrong: (2) no descriptor is free, or somebody has the lock: the run begins anew. (2 to 4) There
+ * is no /proc, or the kernel does not take the flags, the write, or all of it: this one and all later ones
+ * are the caller's. (4) It fails: that is told, and never tried again. */
 #include "net/direct.h"
 
 #include "base/log.h"
@@ -159,6 +159,8 @@ static bool direct_open(struct direct *d)
     }
     if (fd >= 0) {
         close(fd);
+    } else if (errno != EMFILE && errno != ENFILE) {
+        direct_give_up(d, strerror(errno));
     }
     d->writes = 0;
     return false;

@@ -1,10 +1,11 @@
 /* direct.h - durable writes that need no thread: past the page cache (O_DIRECT, O_DSYNC), by io_uring.
  *
  * A thread that writes and syncs is woken three times for it, and wakes the loop. Here the loop hands the
- * bytes to the disk and hears when they are durable, which makes for a tenth more writes a second
- * (doc/notes/tuning.md). But a file system may let the loop wait when it hands them over, as ext4 can while
- * it notes the time of a file. So this way is taken only by a run: writes to one file that follow each other
- * closely, in time and place, and thus show that the disk is quick. All others are left to the caller.
+ * bytes to the disk and hears when they are durable, which makes for 5 to 10 % more writes a second
+ * (doc/notes/tuning.md). But the kernel may let the loop wait when it hands them over: ext4 while it notes
+ * the time of a file, and for the flush if the disk has taken the bytes before the call is over (one write in
+ * 750). So this way is taken only by a run: writes to one file that follow each other closely, in time and
+ * place, and thus show that the disk is quick. All others are left to the caller.
  *
  * Only whole pages can be written. A write that begins inside of one takes along what the run has put there:
  *

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A busy journal is written by io_uring, and as durably as by fdatasync: the disk is told to flush for every write, and a
-# power cut loses nothing. A start waits for what the last process has left under way. Nodes can do without io_uring.
+# A busy journal is written by io_uring, and as durably as by fdatasync: the disk is told to flush for every write, a
+# failed one ends the node, and a power cut loses nothing. A start waits for what the last process has left under way.
+# Nodes can do without io_uring.
 source "$(dirname "$0")/../lib/cluster.sh"
 source "$(dirname "$0")/../lib/disk.sh"
 command -v strace >/dev/null || { echo "  NOT SHOWN: needs strace" && exit 77; }
@@ -13,12 +14,17 @@ TMPDIR=/dev/shm cluster_init "$@" # so the disk is quick, whatever this machine 
 cluster_plan
 disk_begin 256M
 cluster_start_nodes
-if grep -E 'event=io_uring_unused.*(not implemented|not permitted)' "$DIR/n1.log"; then
-    say "NOT SHOWN: needs io_uring" && exit 77
+if grep -E 'event=io_uring_unused.*(not implemented|not permitted)' "$DIR/n1.log" ||
+    ! printf '%s\n' 6.1 "$(uname -r)" | sort -C -V; then
+    say "NOT SHOWN: needs io_uring, and Linux 6.1 to tell of it" && exit 77
 fi
 
-ring_writes() { cat "/proc/${PIDS[n1]}/fdinfo/"* 2>/dev/null | awk '$1 == "CqTail:" { n += $2 } END { print n + 0 }'; }
-ring_has_written() { (($(ring_writes) >= $1)); } # WRITES
+# Ours is the ring with one place; libuv may have another. The kernel tells nothing of it while a write is handed over.
+ring_has_written() { # WRITES; leaves how many in by_ring
+    by_ring=$(cat "/proc/${PIDS[n1]}/fdinfo/"* 2>/dev/null |
+        awk '$1 == "SqMask:" { ours = $2 == "0x0" } ours && $1 == "CqTail:" { print $2 }') || true
+    [[ -n $by_ring ]] && ((by_ring >= $1))
+}
 writes() { ctl metrics | awk '/^dkv_wal_fsync_duration_seconds_count/ { print $2 }'; }
 flushes() { awk '{ print $16 }' "/sys/dev/block/$(mountpoint -d "$DIR/n1")/stat"; }
 
@@ -29,12 +35,16 @@ OTHERS+=("$hammer")
 say "every write is flushed; a power cut does not show that, as these writes are in no cache of the kernel"
 flushed=$(flushes)
 written=$(writes)
-wait_until 60 "writes by io_uring" ring_has_written $(($(ring_writes) + 1000))
+wait_until 60 "a write by io_uring" ring_has_written 1
+wait_until 60 "writes by io_uring" ring_has_written $((by_ring + 1000))
 written=$(($(writes) - written - 1)) # the first may have been flushed before
 flushed=$(($(flushes) - flushed))
 ((written >= 900 && flushed >= written)) || fail "$flushed flushes for $written writes"
 
-say "the power is cut"
+say "the disk fails: the node ends with 4, and has lost nothing"
+disk_shut_down
+wait_until 10 "the end of n1" process_is_gone "${PIDS[n1]}"
+expect_logged n1 'event=fatal node=n1 exit=4'
 disk_cut_power
 cluster_restart_all
 wait_until 60 "writes by io_uring" ring_has_written 100

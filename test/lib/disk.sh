@@ -4,6 +4,7 @@
 #   disk_begin SIZE        after cluster_plan: each node's directory is an ext4 of that size
 #   disk_leave NAME BYTES  fill it up until so much is free
 #   disk_free NAME         and take that back
+#   disk_shut_down         from now on every write and sync fails with EIO, at all nodes
 #   disk_cut_power         what was not synced is gone, at all nodes at once, and so are their processes; then the disks are
 #                          there again
 #   disk_rot NAME FILE     the first block of a file that was synced becomes zeroes on the disk; not in the kernel's cache
@@ -56,9 +57,8 @@ disk_leave() {
 }
 disk_free() { rm -f "$DIR/$1/hog"; }
 
-# EXT4_IOC_SHUTDOWN without flushing even the file system's own log, for all at once; then the processes go, if they
-# have not ended by themselves.
-disk_cut_power() {
+# EXT4_IOC_SHUTDOWN without flushing even the file system's own log, for all at once.
+disk_shut_down() {
     local name dirs=()
     for name in "${NAMES[@]}"; do
         disk_is_own "$name"
@@ -66,6 +66,12 @@ disk_cut_power() {
     done
     perl -e 'for (@ARGV) { my $how = pack("L", 2); open(F, "<", $_) or die "$!"; ioctl(F, 0x8004587d, $how) or die "$!" }' \
         "${dirs[@]}"
+}
+
+# The processes go, if they have not ended by themselves.
+disk_cut_power() {
+    local name
+    disk_shut_down
     for name in "${NAMES[@]}"; do
         kill -KILL "${PIDS[$name]}" 2>/dev/null || true
         wait "${PIDS[$name]}" 2>/dev/null || true

@@ -132,6 +132,13 @@ static bool is_locked(void)
     return locked;
 }
 
+/* It may take a moment: a thread of the kernel tells of a write before it lets go of the file. */
+static void await_unlocked(void)
+{
+    direct_await(dir_fd, "log");
+    ck_assert(!is_locked());
+}
+
 START_TEST(the_file_has_what_was_written_whoever_wrote_it)
 {
     static const size_t lengths[] = {100, 100, 100, PAGE, PAGE, PAGE, 8 * PAGE, 8 * PAGE};
@@ -199,7 +206,7 @@ START_TEST(another_file_has_a_run_of_its_own)
     int first = fd;
     fd = open_file("next");
     begin_run();
-    ck_assert(!is_locked());
+    await_unlocked();
     close(first);
 }
 END_TEST
@@ -228,7 +235,7 @@ START_TEST(a_file_that_is_written_this_way_is_locked)
     ck_assert_int_eq(append(1000), 0);
     ck_assert(is_locked());
     direct_forget(direct, fd);
-    ck_assert(!is_locked());
+    await_unlocked();
 }
 END_TEST
 
@@ -241,6 +248,18 @@ START_TEST(a_file_that_cannot_be_locked_is_left_to_the_caller)
     close(other);
     ck_assert_int_eq(append(1000), 0);
     expect_twin();
+}
+END_TEST
+
+START_TEST(a_lack_of_descriptors_is_not_for_good)
+{
+    struct rlimit files;
+    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &files), 0);
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, files.rlim_max}), 0);
+    expect_new_run();
+    expect_new_run();
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
+    ck_assert_int_eq(append(1000), 0);
 }
 END_TEST
 
@@ -372,7 +391,7 @@ START_TEST(a_busy_journal_hears_of_what_goes_wrong)
     net_run(seam.net);
     ck_assert_int_ne(seam.err, DKV_OK);
     seam.file->ops->close(seam.file);
-    ck_assert_int_eq(flock(fd, LOCK_SH | LOCK_NB), 0);
+    ck_assert_int_eq(flock(fd, LOCK_SH), 0); /* it does not stay locked */
     net_disk_close(disk);
     fixture_free(seam.net);
 }
@@ -410,6 +429,7 @@ Suite *direct_suite(void)
     tcase_add_test(t, one_write_is_under_way_at_a_time);
     tcase_add_test(t, a_file_that_is_written_this_way_is_locked);
     tcase_add_test(t, a_file_that_cannot_be_locked_is_left_to_the_caller);
+    tcase_add_test(t, a_lack_of_descriptors_is_not_for_good);
     tcase_add_test(t, a_file_that_has_taken_the_name_is_not_written);
     tcase_add_test(t, a_failure_is_told);
     tcase_add_loop_test(t, what_the_kernel_takes_in_part_or_refuses_is_given_back, 0, 2);
