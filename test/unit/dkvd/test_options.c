@@ -386,7 +386,7 @@ START_TEST(help_names_every_setting_that_is_printed)
         ck_assert_msg(strstr(buf_text(&help), flag) != NULL, "%s", flag);
         lines++;
     }
-    ck_assert_uint_eq(lines, 26);
+    ck_assert_uint_eq(lines, 27);
     buf_fini(&help);
     buf_fini(&printed);
 }
