@@ -166,7 +166,8 @@ static void log_tell_dropped(void)
         return;
     }
     size_t len = (size_t)snprintf(text, sizeof text, "event=log_dropped lines=%lu", dropped);
-    if (!log_write_line(line, log_put_line(LOG_WARN, text, len, line))) {
+    size_t n = log_put_line(LOG_WARN, text, len, line);
+    if (!log_write_line(line, n)) {
         atomic_fetch_add(&log_dropped, dropped);
     }
 }

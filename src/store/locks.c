@@ -52,6 +52,7 @@ static dkv_err queue_write(const struct queue *q, struct tree *locks, struct sli
     for (size_t i = 1; i < q->n; i++) {
         end = le_put(le_put(end, q->claims[i].token, 8), q->claims[i].ends, 8);
     }
+    /* cppcheck-suppress uninitvar ; without a waiter the slice is empty */
     struct record *r = record_new(name, slice_of(waiters, (size_t)(end - waiters)));
     if (r == NULL) {
         return DKV_NO_MEMORY;

@@ -359,7 +359,7 @@ START_TEST(a_page_that_has_waited_for_room_is_read_anew_when_it_grows_too_old)
 {
     struct world *w = running(5, 2);
     uint32_t node = node_with_the_first_shard_alone(w);
-    struct bulkhead *room = &w->hosts[node].router->bulkheads.of[BULKHEAD_SCANS + READ_STALE];
+    struct bulkhead *room = &w->hosts[node].router->bulkheads.of[BULKHEAD_SCANS + (size_t)READ_STALE];
     struct request any = page(READ_STALE);
     struct asked late;
     struct asked a;
