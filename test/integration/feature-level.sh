@@ -16,7 +16,7 @@ expect_out OK ctl put city Ulm
 say "a damaged map: exit 4, and the message names the way out"
 node_stop n3
 cp "$(map_of n3)" "$DIR/map.good"
-printf 'x' | dd of="$(map_of n3)" bs=1 seek=20 conv=notrunc status=none
+"$BIN/flips" turn "$(map_of n3)" $((8 * 20)) # in the cluster's id, which may be any: only the checksum can tell
 : >"$DIR/n3.log"
 node_start n3
 node_wait n3 20

@@ -181,7 +181,7 @@ node_kill() { # NAME
 # The exit code of a node that ends by itself or was told to; in EXIT_CODE.
 node_wait() { # NAME SECONDS
     local pid=${PIDS[$1]}
-    wait_until "$2" "the end of node $1" process_is_gone "$pid"
+    (wait_until "$2" "the end of node $1" process_is_gone "$pid") || fail "its log ends: $(tail -n 5 "$DIR/$1.log")"
     EXIT_CODE=0
     wait "$pid" 2>/dev/null || EXIT_CODE=$?
     unset "PIDS[$1]"
