@@ -43,7 +43,8 @@ flushed=$(($(flushes) - flushed))
 
 say "the disk fails: the node ends with 4, and has lost nothing"
 disk_shut_down
-wait_until 10 "the end of n1" process_is_gone "${PIDS[n1]}"
+node_wait n1 10
+[[ $EXIT_CODE == 4 ]] || fail "exit code $EXIT_CODE: $(tail -n 3 "$DIR/n1.log")"
 expect_logged n1 'event=fatal node=n1 exit=4'
 disk_cut_power
 cluster_restart_all

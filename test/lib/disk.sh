@@ -72,10 +72,12 @@ disk_shut_down() {
 disk_cut_power() {
     local name
     disk_shut_down
-    for name in "${NAMES[@]}"; do
+    for name in "${!PIDS[@]}"; do
         kill -KILL "${PIDS[$name]}" 2>/dev/null || true
         wait "${PIDS[$name]}" 2>/dev/null || true
-        unset "PIDS[$name]"
+    done
+    PIDS=()
+    for name in "${NAMES[@]}"; do
         wait_until 10 "what $name has left under way to end" quiet umount "$DIR/$name"
     done
     MOUNTS=()
