@@ -72,11 +72,7 @@ disk_shut_down() {
 disk_cut_power() {
     local name
     disk_shut_down
-    for name in "${!PIDS[@]}"; do
-        kill -KILL "${PIDS[$name]}" 2>/dev/null || true
-        wait "${PIDS[$name]}" 2>/dev/null || true
-    done
-    PIDS=()
+    cluster_kill_all 2>/dev/null || true # none may be left to kill
     for name in "${NAMES[@]}"; do
         wait_until 10 "what $name has left under way to end" quiet umount "$DIR/$name"
     done
