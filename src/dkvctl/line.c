@@ -1,6 +1,8 @@
 /* line.c - the formats of import. */
 #include "dkvctl/line.h"
 
+#include "base/text.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -74,7 +76,7 @@ dkv_err line_read(struct line_reader *r, struct slice line, uint64_t n, struct l
         return DKV_MALFORMED;
     }
     line = line_trim(line, n);
-    if (line.len == 0) {
+    if (line.len == 0 || (r->format == LINE_JSONL && text_trim(line).len == 0)) {
         return DKV_NOT_FOUND;
     }
     bool guesses = r->format == LINE_GUESS;

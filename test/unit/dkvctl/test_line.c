@@ -28,6 +28,9 @@ static const struct {
     {LINE_JSONL, "{\"key\":\"a\",\"value\":\"one\"}", DKV_OK, "a", "one"},
     {LINE_JSONL, "{\"key\":\"\",\"value\":\"one\"}", DKV_MALFORMED, NULL, NULL},
     {LINE_JSONL, "a\tone", DKV_MALFORMED, NULL, NULL},
+    {LINE_JSONL, " \t \r", DKV_NOT_FOUND, NULL, NULL},
+    {LINE_TSV, " \t ", DKV_OK, " ", " "}, /* only in JSON do blanks mean nothing */
+    {LINE_KEYS, " ", DKV_OK, " ", "7"},
     {LINE_GUESS, "{\"key\":\"a\",\"value\":\"one\"}", DKV_OK, "a", "one"},
     {LINE_GUESS, "a\tone", DKV_OK, "a", "one"},
     {LINE_GUESS, " {\"key\":\"a\"\t}", DKV_OK, " {\"key\":\"a\"", "}"},
