@@ -65,24 +65,47 @@ static struct slice line_trim(struct slice line, uint64_t n)
     return line;
 }
 
-dkv_err line_read(struct line_reader *r, struct slice line, uint64_t n, struct line_pair *out,
-                  struct buf *why)
+/* The first line, trimmed, shows a file that would be misread as a whole. */
+static dkv_err line_check_first(enum line_format format, struct slice line, struct buf *why)
 {
-    dkv_err err = DKV_OK;
-    *out = (struct line_pair){0};
-    if (n == 1 &&
-        (slice_has_prefix(line, slice_str("\xff\xfe")) || slice_has_prefix(line, slice_str("\xfe\xff")))) {
+    if (slice_has_prefix(line, slice_str("\xff\xfe")) || slice_has_prefix(line, slice_str("\xfe\xff"))) {
         buf_put_text(why, "this is UTF-16: convert it to UTF-8 first");
         return DKV_MALFORMED;
     }
+    if (format != LINE_JSONL && memchr(line.data, '\r', line.len) != NULL) {
+        buf_put_text(why, "there is a carriage return in it: if lines end so, convert them with "
+                          "tr '\\r' '\\n'; if it is data, use JSON");
+        return DKV_MALFORMED;
+    }
+    return DKV_OK;
+}
+
+/* Blanks are data only where they can be a key. */
+static bool line_is_empty(enum line_format format, struct slice line)
+{
+    if (line.len == 0) {
+        return true;
+    }
+    bool keyless =
+        format == LINE_JSONL || (format == LINE_GUESS && memchr(line.data, '\t', line.len) == NULL);
+    return keyless && text_trim(line).len == 0;
+}
+
+dkv_err line_read(struct line_reader *r, struct slice line, uint64_t n, struct line_pair *out,
+                  struct buf *why)
+{
+    *out = (struct line_pair){0};
     line = line_trim(line, n);
-    if (line.len == 0 || (r->format == LINE_JSONL && text_trim(line).len == 0)) {
+    if (line_is_empty(r->format, line)) {
         return DKV_NOT_FOUND;
     }
     bool guesses = r->format == LINE_GUESS;
-    if (guesses) {
-        r->format = line.data[0] == '{' ? LINE_JSONL : LINE_TSV;
+    enum line_format format = !guesses ? r->format : line.data[0] == '{' ? LINE_JSONL : LINE_TSV;
+    dkv_err err = n == 1 ? line_check_first(format, line, why) : DKV_OK;
+    if (err != DKV_OK) {
+        return err;
     }
+    r->format = format;
     if (r->format == LINE_JSONL) {
         err = jsonl_parse(&r->json, line, &out->key, &out->value, why);
     } else if (r->format == LINE_TSV) {

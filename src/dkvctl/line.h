@@ -30,8 +30,8 @@ bool line_find_format(const char *name, enum line_format *out);
 
 /* Read line number n, counted from 1. Key and value live until the next call or as long as the line. A
  * carriage return at its end belongs to the newline, a byte order mark in front of the first line to nothing.
- * DKV_NOT_FOUND: it is empty, or blank among lines of JSON. DKV_MALFORMED, DKV_TOO_LARGE: why says what is
- * wrong. DKV_NO_MEMORY. */
+ * DKV_NOT_FOUND: it is empty, or blank where blanks are no key. DKV_MALFORMED, DKV_TOO_LARGE: why says
+ * what is wrong. DKV_NO_MEMORY. */
 dkv_err line_read(struct line_reader *r, struct slice line, uint64_t n, struct line_pair *out,
                   struct buf *why) MUST_CHECK;
 void line_reader_fini(struct line_reader *r);

@@ -35,6 +35,8 @@ static const struct {
     {LINE_GUESS, "a\tone", DKV_OK, "a", "one"},
     {LINE_GUESS, " {\"key\":\"a\"\t}", DKV_OK, " {\"key\":\"a\"", "}"},
     {LINE_GUESS, "{a}\tone", DKV_MALFORMED, NULL, NULL},
+    {LINE_GUESS, "  \r", DKV_NOT_FOUND, NULL, NULL},
+    {LINE_GUESS, " \t ", DKV_OK, " ", " "},
 };
 
 START_TEST(a_line_is_a_pair_in_its_format_or_refused_with_a_reason)
@@ -86,6 +88,34 @@ START_TEST(a_byte_order_mark_and_empty_lines_decide_nothing)
 }
 END_TEST
 
+/* Such a file is one line, and would be stored as one key. */
+START_TEST(a_file_whose_lines_end_in_carriage_returns_alone_is_refused)
+{
+    static const struct {
+        enum line_format format;
+        const char *line;
+        uint64_t n;
+        dkv_err err;
+    } files[] = {
+        {LINE_GUESS, "a\tone\rb\ttwo\r", 1, DKV_MALFORMED},
+        {LINE_TSV, "a\tone\rb\ttwo", 1, DKV_MALFORMED},
+        {LINE_KEYS, "a\rb\r", 1, DKV_MALFORMED},
+        {LINE_GUESS, "{\"key\":\"a\",\r\"value\":1}", 1, DKV_OK}, /* a blank to JSON */
+        {LINE_TSV, "a\tone\r", 1, DKV_OK},
+        {LINE_TSV, "a\tone\rtwo", 2, DKV_OK}, /* this file has newlines */
+    };
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        struct line_reader r = {.format = files[i].format};
+        struct line_pair pair;
+        struct buf why = {0};
+        ck_assert_int_eq(line_read(&r, slice_str(files[i].line), files[i].n, &pair, &why), files[i].err);
+        ck_assert(files[i].err == DKV_OK || strstr(buf_text(&why), "carriage return") != NULL);
+        line_reader_fini(&r);
+        buf_fini(&why);
+    }
+}
+END_TEST
+
 START_TEST(keys_and_values_have_their_bounds)
 {
     static uint8_t line[KEY_BYTES_MAX + 1 + 1 + VALUE_BYTES_MAX + 1];
@@ -130,6 +160,7 @@ Suite *line_suite(void)
                         sizeof cases / sizeof cases[0]);
     tcase_add_test(t, the_first_line_decides_for_all);
     tcase_add_test(t, a_byte_order_mark_and_empty_lines_decide_nothing);
+    tcase_add_test(t, a_file_whose_lines_end_in_carriage_returns_alone_is_refused);
     tcase_add_test(t, keys_and_values_have_their_bounds);
     tcase_add_test(t, formats_are_found_by_their_exact_names);
     suite_add_tcase(s, t);
