@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 
+#include <fcntl.h>
 #include <histedit.h>
 #include <locale.h>
 #include <signal.h>
@@ -160,11 +161,21 @@ static void edit_bind(const struct edit *e)
     }
 }
 
+/* The terminal once more, as stderr itself is written byte by byte. NULL: no descriptor or no memory. */
+static FILE *edit_open_screen(void)
+{
+    int fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
+    FILE *screen = fd < 0 ? NULL : fdopen(fd, "w");
+    if (screen == NULL && fd >= 0) {
+        close(fd);
+    }
+    return screen;
+}
+
 struct edit *edit_new(const struct edit_config *config)
 {
     struct edit *e = mem_zalloc(1, sizeof *e);
-    int fd = dup(STDERR_FILENO); /* stderr itself is written byte by byte */
-    FILE *screen = e == NULL || fd < 0 ? NULL : fdopen(fd, "w");
+    FILE *screen = e == NULL ? NULL : edit_open_screen();
     HistEvent event;
     if (screen == NULL) {
         mem_free(e);

@@ -258,7 +258,9 @@ _Noreturn static void local_become(const struct local_birth *b, int tell)
     if (b->parent != 0 && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != b->parent)) {
         _exit(EXIT_FAILURE); /* it has ended already */
     }
-    int in = open("/dev/null", O_RDONLY);
+    /* A lock or a pipe of whoever started us would stay open as long as the node lives. Since Linux 5.11. */
+    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+    int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
     signal(SIGPIPE, SIG_DFL); /* an ignored signal would stay ignored */
     if (in >= 0 && dup2(in, STDIN_FILENO) >= 0 && dup2(b->log, STDOUT_FILENO) >= 0 &&
         dup2(b->log, STDERR_FILENO) >= 0 && local_sign(b->lock)) {

@@ -34,13 +34,24 @@ static int main_run(struct ctl *ctl, int argc, char **argv)
     return 0;
 }
 
+/* What a parent blocks or ignores lasts through exec. With SIGCHLD blocked no child would be heard to end,
+ * and with it ignored none could be waited for. */
+static void main_set_signals(void)
+{
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    signal(SIGCHLD, SIG_DFL);
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN);
+}
+
 int main(int argc, char **argv)
 {
     keeper_become(argc, argv);
     struct ctl ctl = {.timeout_given_ms = UINT64_MAX, .max_stale_given_ms = UINT64_MAX};
     net_fill_descriptors();
-    signal(SIGPIPE, SIG_IGN);
-    signal(SIGXFSZ, SIG_IGN);
+    main_set_signals();
     /* With the resolver's usual 5 s the second name server would be asked when a call's time is over. */
     setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);
     int code = main_run(&ctl, argc, argv);

@@ -23,6 +23,16 @@ expect 1 cluster up -n 1 "${ports[@]}" -- --no-such-flag
 [[ $ERR == *'n1 exited with 2'*'--no-such-flag'*'no node came up'* ]] || fail "the reason is not told: $ERR"
 [[ ! -e $here/cluster.conf ]] || fail "settings were left behind: $(<"$here/cluster.conf")"
 
+say "that it failed is heard of also under a parent that ignores SIGCHLD"
+expect 1 env --ignore-signal=CHLD "$BIN/dkvctl" cluster up --dir "$here" -n 1 "${ports[@]}" -- --no-such-flag
+[[ $ERR == *'n1 exited with 2'* ]] || fail "the end of the node is not told: $ERR"
+
+say "nodes keep nothing open that their starter had, such as its lock"
+expect 0 flock "$DIR/mine" "$BIN/dkvctl" cluster up --dir "$here" -n 1 "${ports[@]}"
+expect 0 flock --nonblock "$DIR/mine" true
+expect 0 cluster down
+rm -rf "$here"
+
 say "how to stop it is told in words that a shell takes"
 expect 0 cluster up -n 1 "${ports[@]}"
 expect 0 env PATH="$BIN:$PATH" sh -c "${ERR##*stop it with: }"

@@ -29,6 +29,11 @@ expect 3 ctl get never
 expect_out alive sh -c 'HOLDER=$$ exec nohup "$@"' - "$BIN/dkvctl" -e "$ENDPOINTS" -q lock "$lock" -- \
     sh -c 'kill -HUP $HOLDER $PPID $$; echo alive'
 
+# A parent may leave SIGCHLD blocked or ignored; the end of the command is heard of all the same.
+for left in --block-signal --ignore-signal=CHLD; do
+    expect 7 timeout -s KILL 30 env "$left" "$BIN/dkvctl" -e "$ENDPOINTS" lock "$lock" -- sh -c 'exit 7'
+done
+
 # Each holder writes two lines; between them no other may.
 hold() { # WHO
     local i

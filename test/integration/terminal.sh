@@ -86,6 +86,11 @@ if can_talk; then
     talk_hear 'dkv> '
     say "it tells what a command takes, and completes commands, flags and values"
 
+    talk_type "lock l -- sh -c 'echo terminals=\$(readlink /proc/\$\$/fd/* | grep -c pts).'"$'\n'
+    talk_hear 'terminals=3.'
+    talk_hear 'dkv> '
+    say "a command gets the terminal as its three standard descriptors, and as no other"
+
     talk_type $'put lost'
     talk_hear 'VALUE'
     talk_type $'\x03'
