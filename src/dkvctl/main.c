@@ -9,7 +9,6 @@
 #include "net/net.h"
 
 #include <signal.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 static int main_run(struct ctl *ctl, int argc, char **argv)
@@ -36,14 +35,12 @@ static int main_run(struct ctl *ctl, int argc, char **argv)
 
 /* What a parent blocks or ignores lasts through exec. With SIGCHLD blocked no child would be heard to end,
  * and with it ignored none could be waited for. */
-static void main_set_signals(void)
+static void main_reset_signals(void)
 {
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGCHLD, SIG_DFL);
-    signal(SIGPIPE, SIG_IGN);
-    signal(SIGXFSZ, SIG_IGN);
 }
 
 int main(int argc, char **argv)
@@ -51,9 +48,8 @@ int main(int argc, char **argv)
     keeper_become(argc, argv);
     struct ctl ctl = {.timeout_given_ms = UINT64_MAX, .max_stale_given_ms = UINT64_MAX};
     net_fill_descriptors();
-    main_set_signals();
-    /* With the resolver's usual 5 s the second name server would be asked when a call's time is over. */
-    setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);
+    net_prepare_process();
+    main_reset_signals();
     int code = main_run(&ctl, argc, argv);
     session_close(&ctl);
     seen_close(&ctl);

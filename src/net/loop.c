@@ -110,10 +110,17 @@ static void net_ignore_signals(void)
 
 /* A lookup cannot be cut short: it holds a thread of the pool, of which lookups get only half, and the
  * process cannot end before it. With a name server that does not answer, the resolver's own limits are 10 s
- * for a name; here it is 2 s per server, and peers are dialed again anyway. What the user has set stays. */
+ * for a name; here it is 2 s per server, so that a client asks the second before its call's time is over.
+ * Peers are dialed again anyway. What the user has set stays. */
 static void net_bound_lookups(void)
 {
     setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);
+}
+
+void net_prepare_process(void)
+{
+    net_ignore_signals();
+    net_bound_lookups();
 }
 
 /* Of the calling thread. how and before are those of pthread_sigmask(). */
@@ -194,8 +201,7 @@ struct net *net_new(void)
     uv_timer_init(&n->loop, &n->linger_timer);
     n->linger_timer.data = n;
     jobs_init(&n->jobs, &n->loop);
-    net_ignore_signals();
-    net_bound_lookups();
+    net_prepare_process();
     net_start_pool(n);
     return n;
 }

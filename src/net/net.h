@@ -20,6 +20,10 @@ struct net_timer;    /* opaque */
  * first. */
 void net_fill_descriptors(void);
 
+/* From now on a write to a closed connection, or beyond the limit on the size of files, fails instead of
+ * ending the process, and a lookup waits 2 s for each name server. net_new() does this itself. */
+void net_prepare_process(void);
+
 struct net *net_new(void);    /* NULL: no memory. Ends the process if it may make no threads. */
 void net_free(struct net *n); /* after net_run returned, or if it never ran; NULL is fine */
 
