@@ -30,9 +30,15 @@ static bool reconcile_may_turn(const struct reconcile_view *v, size_t turned)
     return voters >= 2 && close > voters / 2;
 }
 
+/* A majority of the voters that stay must be one of the shard's replicas, too: three of four, not two of
+ * three, where the map has five. */
 static bool reconcile_may_go(const struct reconcile_view *v, size_t leaving)
 {
-    return v->members->at[leaving].role != MEMBER_VOTER || reconcile_may_turn(v, leaving);
+    if (v->members->at[leaving].role != MEMBER_VOTER) {
+        return true;
+    }
+    size_t staying = members_voters(v->members) - 1;
+    return staying / 2 >= v->shard->replica_count / 2 && reconcile_may_turn(v, leaving);
 }
 
 static void reconcile_remove(const struct reconcile_view *v, size_t leaving, struct reconcile_step *out)

@@ -5,7 +5,8 @@
  * caught up is promoted. Each step is decided anew from the members as they are and the map as it is, so
  * nothing is remembered that a crash could lose: whoever leads next goes on, whichever step was the last.
  * Removing comes first: with one of three lost two must answer either way, and a group of seven has no room
- * for an eighth. The voters change only if a majority of the new ones is there.
+ * for an eighth. The voters change only if a majority of the new ones is there, and never so that a write
+ * needs fewer disks than it did: of two lost voters the second stays until a new one has come.
  *
  * A leader acts only by a map at least as new as the one its members were last changed for: a node that lags
  * behind must not undo what a newer map asked for. */

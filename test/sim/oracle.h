@@ -6,8 +6,9 @@
  *
  *   - one leader per term and group, which has every entry committed before (leader completeness);
  *   - log matching; all replicas apply the same entries in order; no applied or committed entry is cut;
- *   - an entry is durable on a majority before it is applied anywhere, a vote before it is spoken of, an
- *     entry before it is acknowledged; a start finds all of that again;
+ *   - an entry is durable on a majority, of the voters and of the map's replicas, before it is applied
+ *     anywhere, a vote before it is spoken of, an entry before it is acknowledged; a start finds all of that
+ *     again;
  *   - no command is written that a node of the map's feature level could not read;
  *   - the configuration in use is the latest in the log;
  *   - a replica's state is the twin's at the same index, unless a bit of it was flipped and not found yet;

@@ -181,9 +181,11 @@ void rule_send(const struct looked *l, struct slice body)
 
 /* ---- applying ----------------------------------------------------------------------------------------- */
 
+/* However few vote while nodes are replaced, it is also one of as many replicas as the map has. */
 static bool rule_majority(const struct looked *l, uint64_t index, uint64_t hash, uint64_t config)
 {
     const struct members *m = twin_members(l->twin, config);
+    size_t replicas = map_shard(l->o->sim->world->map, l->group)->replica_count;
     size_t holders = 0;
     if (m == NULL) {
         return false;
@@ -192,7 +194,7 @@ static bool rule_majority(const struct looked *l, uint64_t index, uint64_t hash,
         const struct shadow *s = oracle_shadow(l->twin, m->at[i].id);
         holders += m->at[i].role == MEMBER_VOTER && s != NULL && rule_is_durable(l, s, index, hash);
     }
-    return holders > members_voters(m) / 2;
+    return holders > members_voters(m) / 2 && holders > replicas / 2;
 }
 
 /* The first to take entries for committed is their leader: a majority of the voters has each, those of the

@@ -74,6 +74,10 @@ static const struct {
     {"who would stay is behind", "1v 2v< 3v", "1 2 7", 0, 1, "1v 2v 3v 7s"},
     {"of five two may be missing", "1v 2v 3v 4v- 5v-", "1 2 3 4 7", 0, 1, "1v 2v 3v 4v"},
     {"of five three may not", "1v 2v 3v- 4v- 5v-", "1 2 3 4 7", 0, 1, "1v 2v 3v 4v 5v 7s"},
+    {"the second lost one of five stays", "1v 2v 3v 5v-", "1 2 3 7 8", 0, 5, "1v 2v 3v 5v 7s"},
+    {"until a new one votes", "1v 2v 3v 5v- 7s 8s<", "1 2 3 7 8", 7, 5, "1v 2v 3v 5v 7v 8s"},
+    {"then it goes", "1v 2v 3v 5v- 7v 8s<", "1 2 3 7 8", 0, 5, "1v 2v 3v 7v 8s"},
+    {"of seven, six vote", "1v 2v 3v 4v 5v- 6v-", "1 2 3 4 7 8 9", 0, 5, "1v 2v 3v 4v 5v 6v 7s"},
     {"two voters stay in any case: the new one comes first", "1v 3v", "1 7", 0, 1, "1v 3v 7s"},
     {"it is promoted", "1v 3v 7s", "1 7", 7, 5, "1v 3v 7v"},
     {"and now the old one goes", "1v 3v 7v", "1 7", 0, 5, "1v 7v"},
@@ -197,6 +201,7 @@ START_TEST(whatever_the_members_were_the_steps_end_at_the_map)
         ck_assert_msg(steps_to(from[i], "1 2 3 7 9") > 0, "%s", from[i]);
     }
     ck_assert_uint_gt(steps_to("1v 2v 3v 4v 5v", "1 2 3 7 9"), 0);
+    ck_assert_uint_gt(steps_to("1v 2v 3v 4v 5v 6v 7v", "1 2 3 4 5 8 9"), 0);
     /* Who is not in the map is not heard: with three of five gone no change could be committed. */
     ck_assert_uint_eq(steps_to("1v 2v 3v 4v 5v", "1 2 7"), 0);
 }
