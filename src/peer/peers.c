@@ -25,10 +25,18 @@ void peers_set_identity(struct peers *p, const struct peer_identity *self)
     p->self = *self;
 }
 
+void peers_rehello_node(struct peers *p, uint32_t node)
+{
+    struct dialed *d = peers_find(p, node);
+    if (d != NULL) {
+        dialed_close(d, 0, "this node greets anew");
+    }
+}
+
 void peers_rehello(struct peers *p)
 {
     for (size_t i = 0; i < p->dialed_count; i++) {
-        dialed_close(p->dialed[i], 0, "this node greets anew");
+        peers_rehello_node(p, p->dialed[i]->node);
     }
 }
 

@@ -85,6 +85,7 @@ void peers_set_identity(struct peers *p, const struct peer_identity *self);
 
 /* Say hello again to everyone: close the dialed connections and dial anew at the next tick. */
 void peers_rehello(struct peers *p);
+void peers_rehello_node(struct peers *p, uint32_t node); /* to that one alone, if it was added */
 
 /* Dial that node from the next tick on, and again whenever the link is lost: at least LINK_RETRY_MS after the
  * last dial ended (so at once, if it stood for long), or a second after a REFUSE. After the loss of a link

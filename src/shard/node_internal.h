@@ -181,6 +181,7 @@ void node_start_replicas(struct node *n);
 dkv_err node_replay_note(void *ctx, uint32_t key, struct slice value); /* of journal_replay */
 void node_join_durable(struct node *n, uint64_t batch); /* batches up to this one are durable */
 void node_maybe_vote(struct node *n);                   /* something changed: may it begin? */
+void node_ask_again(struct node *n, uint32_t node);     /* it has a new life: an answer may count now */
 void node_disown(struct node *n, uint32_t node);        /* its directory lost what it had acknowledged */
 bool node_end_if_replaced(struct node *n);              /* true: the process is to end */
 void node_explain_replaced(const char *name, struct buf *why);

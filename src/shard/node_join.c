@@ -99,6 +99,13 @@ void node_maybe_vote(struct node *n)
     }
 }
 
+void node_ask_again(struct node *n, uint32_t node)
+{
+    if (!n->join.voting && n->join.nodes[node].up && n->join.nodes[node].answer == JOIN_SILENT) {
+        peers_rehello_node(n->peers, node);
+    }
+}
+
 static void node_on_durable_vote(struct node *n)
 {
     n->voting_batch = 0;

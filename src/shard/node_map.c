@@ -125,6 +125,7 @@ static void node_on_adopted(void *ctx, const struct map *was)
         if (map_node(map, id)->life != map_node(was, id)->life) {
             log_warn("event=member_replaced node=%s life=%u", map_node(map, id)->name,
                      map_node(map, id)->life);
+            node_ask_again(n, id);
         }
         if (id != n->config.self) {
             node_send_map(n, id);

@@ -337,7 +337,7 @@ static void faults_restart(struct faults *f)
     const struct world *w = f->sim->world;
     for (uint32_t i = 1; i <= w->node_count; i++) {
         const struct host *h = &w->hosts[i];
-        bool waits = loss_is_at(f, i) && f->loss != LOSS_TOLD && f->loss != LOSS_BACK && f->healed;
+        bool waits = loss_is_untold(f, i);
         bool is_healed = f->healed && (f->spoiled & BIT(i)) == 0;
         bool due = w->now_ms >= h->restart_ms || (is_healed && !waits && h->ended != FATAL_LOCKED);
         if (!h->up && !h->closing && due) {
@@ -396,11 +396,11 @@ bool faults_are_over(const struct faults *f)
     const struct world *w = f->sim->world;
     for (uint32_t i = 1; i <= w->node_count; i++) {
         const struct host *h = &w->hosts[i];
-        if (!h->up || h->level != 0 || h->leave_ms != 0) {
+        if (!h->up || h->level != 0 || h->leave_ms != 0 || loss_is_at(f, i)) {
             return false;
         }
     }
-    return f->healed && f->loss == LOSS_NONE && world_map(w)->feature_level == MAP_FEATURE_LEVEL;
+    return f->healed && world_map(w)->feature_level == MAP_FEATURE_LEVEL;
 }
 
 void faults_turn(struct faults *f)

@@ -6,12 +6,18 @@
 #include "sim/faults.h"
 
 /* Of a node that lost its disk. */
-enum loss {
+enum loss_stage {
     LOSS_NONE,
     LOSS_FRESH,  /* down; the cluster does not know yet */
     LOSS_ASKING, /* it is being told */
     LOSS_TOLD,   /* the node may start */
     LOSS_BACK,   /* it is up; its replicas are not voters yet */
+};
+
+struct loss {
+    enum loss_stage stage;
+    bool cut_off;     /* it has its disk still, and perhaps runs, and is given up all the same */
+    uint64_t step_ms; /* the next step of it */
 };
 
 /* A fault that a node keeps. */
@@ -32,11 +38,8 @@ struct faults {
     uint64_t still_ms; /* for so long most nodes stood still */
     uint32_t full_node;
     bool healed;
-    enum loss loss;
-    uint32_t lost_node;
-    bool cut_off;     /* it has its disk still, and perhaps runs, and is given up all the same */
-    uint64_t loss_ms; /* the next step of it */
-    uint32_t spoiled; /* bit i: node i keeps lasting[i] */
+    struct loss losses[WIRE_NODES_MAX]; /* by node */
+    uint32_t spoiled;                   /* bit i: node i keeps lasting[i] */
     struct lasting lasting[WIRE_NODES_MAX];
 };
 
@@ -51,7 +54,8 @@ void lasting_turn(struct faults *f);
 
 /* faults_loss.c */
 void loss_begin(struct faults *f);
-bool loss_is_at(const struct faults *f, uint32_t node); /* it is not whole again yet */
+bool loss_is_at(const struct faults *f, uint32_t node);     /* it is not whole again yet */
+bool loss_is_untold(const struct faults *f, uint32_t node); /* nor does the cluster know */
 void loss_turn(struct faults *f);
 
 #endif

@@ -5,7 +5,8 @@
  *   2. loss_turn    any other node is told (member replace), again and again until it answers "done"
  *   3. loss_turn    the node starts empty; when all its new replicas are voters it is whole again
  *
- * Or the node is merely cut off, and given up while it runs. */
+ * Or the node is merely cut off, and given up while it runs. Several may be at any of these steps at once,
+ * as long as they are a minority of each shard. */
 #include "sim/faults_internal.h"
 
 #include "base/mem.h"
@@ -20,6 +21,7 @@
 struct asked {
     struct router_call call;
     struct faults *tells; /* NULL: nobody waits for the answer */
+    uint32_t lost;        /* the node that it tells of */
     char key[NODE_NAME_MAX + 1];
 };
 
@@ -28,9 +30,9 @@ static void on_asked(struct router_call *call, const struct reply *reply)
     struct asked *a = CONTAINER(call, struct asked, call);
     struct faults *f = a->tells;
     if (f != NULL) {
-        f->loss = reply->err == DKV_OK ? LOSS_TOLD : LOSS_FRESH;
-        f->loss_ms = f->sim->world->now_ms + rng_below(&f->sim->rng, 300);
-        sim_trace(f->sim, "replace n%u: %s %.*s", f->lost_node, err_text(reply->err), (int)reply->detail.len,
+        f->losses[a->lost].stage = reply->err == DKV_OK ? LOSS_TOLD : LOSS_FRESH;
+        f->losses[a->lost].step_ms = f->sim->world->now_ms + rng_below(&f->sim->rng, 300);
+        sim_trace(f->sim, "replace n%u: %s %.*s", a->lost, err_text(reply->err), (int)reply->detail.len,
                   (const char *)reply->detail.data);
     }
     mem_free(a);
@@ -60,33 +62,47 @@ void faults_ask(struct sim *s, uint32_t node, enum op op, uint32_t shard, const 
 
 /* ---- the lost disk ------------------------------------------------------------------------------------ */
 
-/* Every replica on this node has enough others: it is not the only one, and no other disk is lost. */
+bool loss_is_at(const struct faults *f, uint32_t node)
+{
+    return f->losses[node].stage != LOSS_NONE;
+}
+
+bool loss_is_untold(const struct faults *f, uint32_t node)
+{
+    return f->losses[node].stage == LOSS_FRESH || f->losses[node].stage == LOSS_ASKING;
+}
+
+/* Every shard keeps a majority without this node and those that are not whole again yet. */
 static bool loss_is_fair(const struct faults *f, uint32_t node)
 {
     const struct world *w = f->sim->world;
     const struct map *map = world_map(w);
-    for (uint32_t i = 0; i < map->shard_count; i++) {
-        if (map->shards[i].replica_count < 3 && map_replica_on(&map->shards[i], node) != NULL) {
+    for (const struct map_shard *shard = map->shards; shard < map->shards + map->shard_count; shard++) {
+        uint32_t kept = 0;
+        for (uint32_t k = 0; k < shard->replica_count; k++) {
+            kept += shard->replicas[k].node != node && !loss_is_at(f, shard->replicas[k].node);
+        }
+        if (kept <= shard->replica_count / 2) {
             return false;
         }
     }
     for (uint32_t i = 1; i <= w->node_count; i++) {
-        if (!w->hosts[i].up || !node_is_voting(w->hosts[i].node)) {
+        if (!loss_is_at(f, i) && (!w->hosts[i].up || !node_is_voting(w->hosts[i].node))) {
             return false; /* one that never voted needs an answer of all others, for ever */
         }
     }
-    return f->loss == LOSS_NONE;
+    return !loss_is_at(f, node);
 }
 
 /* Nobody hears it, and it hears nobody. */
-static void loss_isolate(struct faults *f)
+static void loss_isolate(struct faults *f, uint32_t node)
 {
     struct world *w = f->sim->world;
     for (uint32_t i = 1; i <= w->node_count; i++) {
-        if (i != f->lost_node) {
-            net_sim_cut(w->net, i, f->lost_node, true);
-            net_sim_cut(w->net, f->lost_node, i, true);
-            net_sim_reset(w->net, i, f->lost_node);
+        if (i != node) {
+            net_sim_cut(w->net, i, node, true);
+            net_sim_cut(w->net, node, i, true);
+            net_sim_reset(w->net, i, node);
         }
     }
 }
@@ -98,16 +114,16 @@ void loss_begin(struct faults *f)
     if (!loss_is_fair(f, node)) {
         return;
     }
-    f->loss = LOSS_FRESH;
-    f->lost_node = node;
-    f->cut_off = faults_below(f, 3) == 0;
-    if (f->cut_off) {
+    struct loss *loss = &f->losses[node];
+    loss->stage = LOSS_FRESH;
+    loss->cut_off = faults_below(f, 3) == 0;
+    if (loss->cut_off) {
         sim_trace(f->sim, "n%u is cut off", node);
         return;
     }
     sim_trace(f->sim, "n%u loses its disk", node);
     f->sim->totals.crashes++;
-    f->loss_ms = w->now_ms + 100 + faults_below(f, 1000);
+    loss->step_ms = w->now_ms + 100 + faults_below(f, 1000);
     faults_make_room(f);
     world_kill(w, node, true);
     oracle_lost(f->sim->oracle, node);
@@ -119,25 +135,20 @@ void loss_begin(struct faults *f)
     }
 }
 
-bool loss_is_at(const struct faults *f, uint32_t node)
-{
-    return f->loss != LOSS_NONE && f->lost_node == node;
-}
-
 /* Another node than the lost one, which is up. 0: none. */
-static uint32_t loss_witness(const struct faults *f)
+static uint32_t loss_witness(const struct faults *f, uint32_t node)
 {
-    uint32_t node = faults_any_node(f);
-    return node != f->lost_node && f->sim->world->hosts[node].up ? node : 0;
+    uint32_t other = faults_any_node(f);
+    return other != node && f->sim->world->hosts[other].up ? other : 0;
 }
 
 /* All its replicas in the newest map vote, as their leaders see it. */
-static bool loss_is_over(const struct faults *f)
+static bool loss_is_over(const struct faults *f, uint32_t node)
 {
     const struct world *w = f->sim->world;
     const struct map *map = world_map(w);
     for (uint32_t i = 0; i < map->shard_count; i++) {
-        const struct map_replica *r = map_replica_on(&map->shards[i], f->lost_node);
+        const struct map_replica *r = map_replica_on(&map->shards[i], node);
         uint32_t leader = world_leader(w, map->shards[i].id);
         struct members members;
         uint64_t index;
@@ -157,66 +168,76 @@ static bool loss_is_over(const struct faults *f)
     return true;
 }
 
-static void loss_tell(struct faults *f, uint32_t witness)
+static void loss_tell(struct faults *f, uint32_t node, uint32_t witness)
 {
-    const char *name = map_node(f->sim->world->map, f->lost_node)->name;
-    f->loss = LOSS_ASKING;
-    asked_send(f->sim, witness, OP_REPLACE, 0, name)->tells = f;
+    const char *name = map_node(f->sim->world->map, node)->name;
+    f->losses[node].stage = LOSS_ASKING;
+    struct asked *a = asked_send(f->sim, witness, OP_REPLACE, 0, name);
+    a->tells = f;
+    a->lost = node;
 }
 
 /* The next step of a node that was cut off and is given up: when it hears of that its process has to end, and
  * none may start with that directory. Then it gets an empty one. */
-static void loss_turn_cut_off(struct faults *f, uint32_t witness)
+static void loss_turn_cut_off(struct faults *f, uint32_t node, uint32_t witness)
 {
     struct world *w = f->sim->world;
-    struct host *h = &w->hosts[f->lost_node];
+    struct host *h = &w->hosts[node];
+    struct loss *loss = &f->losses[node];
     if (witness == 0) {
         return;
     }
-    if (f->loss == LOSS_FRESH) {
-        loss_isolate(f);
-        loss_tell(f, witness);
-    } else if (f->loss == LOSS_TOLD && net_sim_is_cut(w->net, witness, f->lost_node)) {
+    if (loss->stage == LOSS_FRESH) {
+        loss_isolate(f, node);
+        loss_tell(f, node, witness);
+    } else if (loss->stage == LOSS_TOLD && net_sim_is_cut(w->net, witness, node)) {
         net_sim_heal(w->net);
-    } else if (f->loss == LOSS_TOLD && !h->up && !h->closing && h->ended == FATAL_LOCKED) {
-        oracle_lost(f->sim->oracle, f->lost_node);
-        world_wipe(w, f->lost_node);
-        f->cut_off = false;
+    } else if (loss->stage == LOSS_TOLD && !h->up && !h->closing && h->ended == FATAL_LOCKED) {
+        oracle_lost(f->sim->oracle, node);
+        world_wipe(w, node);
+        loss->cut_off = false;
+    }
+}
+
+static void loss_turn_node(struct faults *f, uint32_t node)
+{
+    struct world *w = f->sim->world;
+    struct host *h = &w->hosts[node];
+    struct loss *loss = &f->losses[node];
+    if (loss_is_untold(f, node) && !loss->cut_off && h->up && node_is_voting(h->node)) {
+        sim_violation(f->sim, "node %u lost its disk and votes as its former self", node);
+    }
+    if (loss->stage == LOSS_NONE || w->now_ms < loss->step_ms) {
+        return;
+    }
+    loss->step_ms = w->now_ms + 50;
+    uint32_t witness = loss_witness(f, node);
+    if (loss->cut_off) {
+        loss_turn_cut_off(f, node, witness);
+    } else if (loss->stage == LOSS_FRESH && h->up) {
+        world_kill(w, node, false);
+        h->restart_ms = UINT64_MAX;
+    } else if (loss->stage == LOSS_FRESH && witness != 0) {
+        h->restart_ms = UINT64_MAX;
+        loss_tell(f, node, witness);
+    } else if (loss->stage == LOSS_TOLD) {
+        loss->stage = LOSS_BACK;
+        h->restart_ms = w->now_ms;
+    } else if (loss->stage == LOSS_BACK && !h->up && !h->closing && h->ended == FATAL_LOCKED) {
+        /* It was given up twice, as the first answer was lost, and began with a map between the two. */
+        oracle_lost(f->sim->oracle, node);
+        world_wipe(w, node);
+        loss->stage = LOSS_TOLD;
+    } else if (loss->stage == LOSS_BACK && h->up && loss_is_over(f, node)) {
+        sim_trace(f->sim, "n%u is whole again", node);
+        loss->stage = LOSS_NONE;
+        f->sim->totals.replaced++;
     }
 }
 
 void loss_turn(struct faults *f)
 {
-    struct world *w = f->sim->world;
-    struct host *h = &w->hosts[f->lost_node];
-    bool early = f->loss == LOSS_FRESH || f->loss == LOSS_ASKING;
-    if (f->loss != LOSS_NONE && early && !f->cut_off && h->up && node_is_voting(h->node)) {
-        sim_violation(f->sim, "node %u lost its disk and votes as its former self", f->lost_node);
-    }
-    if (f->loss == LOSS_NONE || w->now_ms < f->loss_ms) {
-        return;
-    }
-    f->loss_ms = w->now_ms + 50;
-    uint32_t witness = loss_witness(f);
-    if (f->cut_off) {
-        loss_turn_cut_off(f, witness);
-    } else if (f->loss == LOSS_FRESH && h->up) {
-        world_kill(w, f->lost_node, false);
-        h->restart_ms = UINT64_MAX;
-    } else if (f->loss == LOSS_FRESH && witness != 0) {
-        h->restart_ms = UINT64_MAX;
-        loss_tell(f, witness);
-    } else if (f->loss == LOSS_TOLD) {
-        f->loss = LOSS_BACK;
-        h->restart_ms = w->now_ms;
-    } else if (f->loss == LOSS_BACK && !h->up && !h->closing && h->ended == FATAL_LOCKED) {
-        /* It was given up twice, as the first answer was lost, and began with a map between the two. */
-        oracle_lost(f->sim->oracle, f->lost_node);
-        world_wipe(w, f->lost_node);
-        f->loss = LOSS_TOLD;
-    } else if (f->loss == LOSS_BACK && h->up && loss_is_over(f)) {
-        sim_trace(f->sim, "n%u is whole again", f->lost_node);
-        f->loss = LOSS_NONE;
-        f->sim->totals.replaced++;
+    for (uint32_t i = 1; i <= f->sim->world->node_count; i++) {
+        loss_turn_node(f, i);
     }
 }
