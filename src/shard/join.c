@@ -88,7 +88,10 @@ void join_answered(struct join *j, const struct peer_identity *who, bool knows_u
 {
     bool is_new = !who->voting && who->life == 1; /* one that replaces another shows that there is a past */
     enum join_answer answer = is_new ? JOIN_NEW : who->voting && knows_us ? JOIN_KNOWS_US : JOIN_STRANGER;
+    uint32_t life = map_node(j->map, j->self)->life;
+    bool is_this_life = life == 1 || life == j->announced; /* else its record may be of an earlier one */
     j->nodes[who->node].answer = answer;
+    j->nodes[who->node].knows_life = knows_us && is_this_life ? life : 0;
     j->epoch = who->epoch > j->epoch ? who->epoch : j->epoch;
 }
 
@@ -110,6 +113,7 @@ bool join_is_replaced(const struct join *j)
 bool join_may_vote(const struct join *j)
 {
     uint32_t answered = 1; /* this node */
+    uint32_t agreed = 1;   /* of those: new, or they know us */
     bool stranger = false; /* someone reachable votes and has never heard of us */
     for (uint32_t id = 1; id <= j->map->node_count; id++) {
         if (id == j->self || j->nodes[id].answer == JOIN_SILENT) {
@@ -119,6 +123,7 @@ bool join_may_vote(const struct join *j)
             return false;
         }
         answered++;
+        agreed += j->nodes[id].answer != JOIN_STRANGER;
         stranger = stranger || (j->nodes[id].up && j->nodes[id].answer == JOIN_STRANGER);
     }
     if (j->map->epoch < j->epoch) {
@@ -127,5 +132,14 @@ bool join_may_vote(const struct join *j)
     if (answered == j->map->node_count) {
         return true;
     }
-    return !stranger && answered > j->map->node_count / 2;
+    return !stranger && agreed > j->map->node_count / 2;
+}
+
+bool join_is_known(const struct join *j)
+{
+    uint32_t knowing = 1; /* this node */
+    for (uint32_t id = 1; id <= j->map->node_count; id++) {
+        knowing += j->nodes[id].knows_life == map_node(j->map, j->self)->life;
+    }
+    return knowing > j->map->node_count / 2;
 }

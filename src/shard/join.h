@@ -5,10 +5,14 @@
  * refused: a lost disk never votes as its former self. An empty directory begins to vote only when no one can
  * have known a former self:
  *
- *   a majority of all nodes (this one counted) has answered, and everyone who can be reached is new itself
- *   or knows this very incarnation;
+ *   a majority of all nodes (this one counted) is new or knows this very incarnation, and so is or does
+ *   everyone who can be reached;
  *   or every other node has answered;
  *   and in either case none has said that it knows another one.
+ *
+ * Whoever knew a former self may have lost its own disk since. So a directory that may vote first says that
+ * it does, upon which the others record it, and begins when a majority of all nodes has (join_is_known()):
+ * one of them outlives the loss of any minority.
  *
  * A node that votes does not record the incarnation of one that does not vote yet (else asking twice would be
  * proof). Nor does one that is to replace another: it knows nobody yet, and would take an empty directory
@@ -47,13 +51,15 @@ struct join {
     const struct map *map; /* the current one; borrowed */
     uint32_t self;
     bool voting;
-    uint32_t life;  /* of this directory, once it votes */
-    uint64_t epoch; /* the highest that was named by a node that answered */
+    uint32_t life;      /* of this directory, once it votes */
+    uint32_t announced; /* the life in which its hellos say that it votes, before it does; 0: none */
+    uint64_t epoch;     /* the highest that was named by a node that answered */
     struct {
         bool known;
         uint8_t incarnation[PEER_INCARNATION_BYTES];
         uint32_t life;           /* of that directory */
         enum join_answer answer; /* to our last hello that was answered */
+        uint32_t knows_life;     /* of ours, for which by that answer it has us on record; 0: none */
         bool up;                 /* the link we asked over still stands */
     } nodes[NODES_MAX + 1];      /* by node id */
 };
@@ -100,7 +106,11 @@ void join_link(struct join *j, uint32_t node, bool up);
 /* Is this directory's life over? Then the process must end. */
 bool join_is_replaced(const struct join *j);
 
-/* True when a node that does not vote yet may begin. */
+/* True when a node that does not vote yet cannot have had a former self in this life. */
 bool join_may_vote(const struct join *j);
+
+/* Does a majority of all nodes, this one counted, have this directory on record for the life that it is to
+ * begin? Founders have each other at once; others, when that life was announced. */
+bool join_is_known(const struct join *j);
 
 #endif

@@ -3,7 +3,7 @@
  * Happy path, in steps:
  *   1. node_on_hello     a caller is judged; a new incarnation is recorded before its node is welcomed
  *   2. node_on_answer    the same for a node that answers our own hello
- *   3. node_maybe_vote   once that is safe, "voting" is noted durably
+ *   3. node_maybe_vote   once that is safe, it has a majority record it; then "voting" is noted durably
  *   4. node_join_durable what is recorded counts; the replicas start
  *
  * What can go wrong: (1) another cluster or name: refused; a name known with another incarnation, or one of a
@@ -91,11 +91,24 @@ static uint32_t node_own_life(const struct node *n)
     return map_node(node_map(n), n->config.self)->life;
 }
 
+static void node_announce(struct node *n)
+{
+    n->join.announced = node_own_life(n);
+    n->identity.voting = true;
+    peers_set_identity(n->peers, &n->identity);
+    peers_rehello(n->peers);
+}
+
 void node_maybe_vote(struct node *n)
 {
-    if (n->state == NODE_JOINING && n->voting_batch == 0 && join_may_vote(&n->join)) {
+    if (n->state != NODE_JOINING || n->voting_batch != 0 || !join_may_vote(&n->join)) {
+        return;
+    }
+    if (join_is_known(&n->join)) {
         n->voting_life = node_own_life(n);
         n->voting_batch = node_note(n, NOTE_VOTING, slice_str("1"), n->voting_life);
+    } else if (n->join.announced != node_own_life(n)) {
+        node_announce(n);
     }
 }
 

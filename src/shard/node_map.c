@@ -120,6 +120,7 @@ static void node_on_adopted(void *ctx, const struct map *was)
         return;
     }
     n->identity.life = n->join.voting ? n->join.life : map_node(map, n->config.self)->life;
+    n->identity.voting = n->join.voting || n->join.announced == n->identity.life;
     peers_set_identity(n->peers, &n->identity);
     for (uint32_t id = 1; id <= map->node_count; id++) {
         if (map_node(map, id)->life != map_node(was, id)->life) {

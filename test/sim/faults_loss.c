@@ -72,7 +72,8 @@ bool loss_is_untold(const struct faults *f, uint32_t node)
     return f->losses[node].stage == LOSS_FRESH || f->losses[node].stage == LOSS_ASKING;
 }
 
-/* Every shard keeps a majority without this node and those that are not whole again yet. */
+/* Every shard keeps a majority without this node and those that are not whole again yet. A replacement can
+ * be lost, too, from the moment that it votes. */
 static bool loss_is_fair(const struct faults *f, uint32_t node)
 {
     const struct world *w = f->sim->world;
@@ -91,7 +92,8 @@ static bool loss_is_fair(const struct faults *f, uint32_t node)
             return false; /* one that never voted needs an answer of all others, for ever */
         }
     }
-    return !loss_is_at(f, node);
+    const struct host *h = &w->hosts[node];
+    return !loss_is_at(f, node) || (f->losses[node].stage == LOSS_BACK && h->up && node_is_voting(h->node));
 }
 
 /* Nobody hears it, and it hears nobody. */

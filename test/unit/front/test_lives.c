@@ -206,7 +206,22 @@ static struct world *replacing_n3(void)
     return w;
 }
 
-/* It is not up until it votes, so nothing stands against that. Its journal is slower than its map. */
+START_TEST(a_replacement_votes_only_when_a_majority_has_it_on_disk)
+{
+    struct world *w = replacing_n3();
+    w->hosts[1].write_ms = 3000;
+    w->hosts[2].write_ms = 3000;
+    pass_ms(w, 2000);
+    ck_assert(w->hosts[3].node->join.announced == 2 && !node_is_voting(w->hosts[3].node));
+    w->hosts[1].write_ms = 0;
+    w->hosts[2].write_ms = 0;
+    pass_ms(w, 10000);
+    ck_assert(node_is_voting(w->hosts[3].node));
+    world_free(w);
+}
+END_TEST
+
+/* The map's leader has no link to it, so nothing stands against that. Its journal is slower than its map. */
 START_TEST(a_directory_that_is_given_up_while_it_begins_to_vote_begins_the_next_life)
 {
     struct world *w = replacing_n3();
@@ -215,7 +230,11 @@ START_TEST(a_directory_that_is_given_up_while_it_begins_to_vote_begins_the_next_
     for (uint64_t end = w->now_ms + 20000; h->node->voting_batch == 0;) {
         ck_assert(world_step(w, end));
     }
+    net_sim_cut(w->net, 1, 3, true);
+    net_sim_reset(w->net, 1, 3);
+    pass_ms(w, 50);
     give_up(w, 1, "n3");
+    net_sim_heal(w->net);
     pass_ms(w, 500);
     ck_assert(h->node->voting_life == 2 && node_map(h->node)->epoch == 3);
     h->write_ms = 0;
@@ -386,6 +405,7 @@ Suite *lives_suite(void)
     tcase_add_test(t, a_node_that_learns_it_was_given_up_ends_and_does_not_start_again);
     tcase_add_test(t, a_node_that_cannot_write_a_new_map_ends);
     tcase_add_test(t, a_node_that_cannot_write_its_first_map_ends);
+    tcase_add_test(t, a_replacement_votes_only_when_a_majority_has_it_on_disk);
     tcase_add_test(t, a_directory_that_is_given_up_while_it_begins_to_vote_begins_the_next_life);
     tcase_add_loop_test(t, a_replacement_whose_map_is_lost_or_damaged_is_sent_to_recover, 0, 2);
     tcase_add_loop_test(t, of_two_replacements_at_once_only_one_is_made, 0, 2);

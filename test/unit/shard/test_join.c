@@ -145,6 +145,41 @@ START_TEST(one_stranger_that_can_be_reached_outweighs_a_majority)
 }
 END_TEST
 
+START_TEST(a_stranger_that_is_gone_makes_no_majority)
+{
+    struct map *map = three_nodes();
+    struct join j;
+    struct peer_identity voter = node(map, 2, 7, true);
+    join_init(&j, map, 1);
+    join_answered(&j, &voter, false);
+    join_link(&j, 2, false);
+    ck_assert(!join_may_vote(&j));
+    map_free(map);
+}
+END_TEST
+
+START_TEST(a_directory_is_known_when_a_majority_has_recorded_it_for_this_life)
+{
+    struct map *map = three_nodes();
+    struct join j;
+    struct peer_identity voter = node(map, 2, 7, true);
+    join_init(&j, map, 1);
+    join_answered(&j, &voter, false);
+    ck_assert(!join_is_known(&j));
+    join_answered(&j, &voter, true);
+    ck_assert(join_is_known(&j));
+    map->nodes[0].life = 2;
+    ck_assert(!join_is_known(&j));
+    join_answered(&j, &voter, true); /* perhaps for the first life */
+    ck_assert(!join_is_known(&j));
+    j.announced = 2;
+    ck_assert(!join_is_known(&j));
+    join_answered(&j, &voter, true);
+    ck_assert(join_is_known(&j));
+    map_free(map);
+}
+END_TEST
+
 START_TEST(an_answer_is_new_known_or_a_strangers)
 {
     struct map *map = three_nodes();
@@ -345,5 +380,7 @@ Suite *join_suite(void)
     tcase_add_test(t, a_caller_with_a_newer_map_is_not_recorded_before_it_votes);
     tcase_add_test(t, one_stranger_that_can_be_reached_outweighs_a_majority);
     suite_add_tcase(s, t);
+    tcase_add_test(t, a_stranger_that_is_gone_makes_no_majority);
+    tcase_add_test(t, a_directory_is_known_when_a_majority_has_recorded_it_for_this_life);
     return s;
 }
