@@ -311,8 +311,7 @@ START_TEST(a_node_without_the_shard_does_not_wait_for_a_replacement_that_does_no
     struct world *w = running(5, 1);
     struct asked a;
     struct request p = put("k", "v");
-    ask(w, 5, &p, &a);
-    ck_assert_uint_eq(node_leader(w->hosts[5].node, SHARD), 1);
+    node_hint(w->hosts[5].node, SHARD, 1); /* a put teaches it that only with some seeds */
     world_kill(w, 4, false);
     world_kill(w, 1, false);
     world_wipe(w, 1);
