@@ -189,13 +189,15 @@ START_TEST(an_heir_that_dies_is_not_waited_for)
 }
 END_TEST
 
-/* As that of a client which has heard nothing for too long. */
+/* As that of a client which has heard nothing for too long. It comes less than two timeouts before the end: after
+ * those its node would ask again, and that copy could be a late one (see below). */
 START_TEST(a_second_request_does_not_hand_over_a_second_time)
 {
     static struct asked again;
     uint64_t term = at_leader()->term;
     transfer(leader, "", PATIENT_MS, &asked);
-    pass_ms(world, BACKLOG_MS - 2 * TIMEOUT_MS);
+    pass_ms(world, BACKLOG_MS - 3 * TIMEOUT_MS / 2);
+    ck_assert(at_leader()->transferring);
     transfer(heir, "", PATIENT_MS, &again);
     pass_ms(world, BACKLOG_MS);
     ck_assert(asked.done && asked.reply.err == DKV_OK);
