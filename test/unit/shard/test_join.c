@@ -379,8 +379,8 @@ Suite *join_suite(void)
     tcase_add_test(t, one_who_knows_another_directory_outweighs_a_majority);
     tcase_add_test(t, a_caller_with_a_newer_map_is_not_recorded_before_it_votes);
     tcase_add_test(t, one_stranger_that_can_be_reached_outweighs_a_majority);
-    suite_add_tcase(s, t);
     tcase_add_test(t, a_stranger_that_is_gone_makes_no_majority);
     tcase_add_test(t, a_directory_is_known_when_a_majority_has_recorded_it_for_this_life);
+    suite_add_tcase(s, t);
     return s;
 }
