@@ -25,9 +25,8 @@ static bool leaders_leads(const struct router_call *call)
 }
 
 /* Busy: a node that has passed it on for a part of its time is to ask again. */
-static void leaders_fail_busy(struct router_call *call)
+static void leaders_fail_busy(struct router_call *call, const char *why)
 {
-    static const char why[] = "the hand-over is still under way: over a full link it needs a longer timeout";
     router_answer(call, &(struct reply){.err = DKV_UNAVAILABLE, .detail = slice_str(why), .busy = true});
 }
 
@@ -38,10 +37,13 @@ static void leaders_follow_transfer(struct router_call *call, uint32_t to)
     uint32_t leader = node_leader(n, call->shard);
     bool goes_on = node_await_transfer(n, call->shard, to);
     struct reply reply = {.err = DKV_OK};
-    if (leader == 0 || (goes_on && router_now(call->router) < call->deadline_ms)) {
+    if ((leader == 0 || goes_on) && router_now(call->router) < call->deadline_ms) {
         router_wait(call);
     } else if (goes_on) {
-        leaders_fail_busy(call);
+        leaders_fail_busy(call,
+                          "the hand-over is still under way: over a full link it needs a longer timeout");
+    } else if (leader == 0) {
+        leaders_fail_busy(call, "the leader has stepped down, and no new one is known yet");
     } else if (leader == to || (to == 0 && leader != node_self(n))) {
         router_answer(call, &reply);
     } else {
@@ -124,10 +126,26 @@ void leaders_transfer(struct router_call *call)
     }
 }
 
-dkv_err leaders_hear(struct router_call *call, dkv_err err)
+/* The leader that a transfer in doubt has reached; 0: not known. A node without a replica may have asked one of
+ * long ago. */
+static uint32_t leaders_reached(const struct router_call *call, const struct reply *reply)
 {
-    if (call->request.op != OP_TRANSFER || err != DKV_UNKNOWN) {
-        return err;
+    struct node *n = call->router->config.node;
+    const struct map_node *answerer = map_node_named(node_map(n), reply->node);
+    if (answerer != NULL) {
+        return answerer->id;
+    }
+    return node_reader(n, call->shard) != NULL && !call->request.detour ? call->forward.node : 0;
+}
+
+dkv_err leaders_hear(struct router_call *call, const struct reply *reply)
+{
+    struct request *q = &call->request;
+    if (q->op != OP_TRANSFER || reply->err != DKV_UNKNOWN) {
+        return reply->err;
+    }
+    if (q->key.len == 0 && q->from.len == 0) { /* or the next copy would relieve the heir */
+        q->from = node_name_of(call->router->config.node, leaders_reached(call, reply));
     }
     call->in_doubt = true;
     return DKV_UNAVAILABLE;

@@ -9,9 +9,9 @@
 void leaders_transfer(struct router_call *call);
 void leaders_replace(struct router_call *call);
 
-/* A call that was passed on has got err; returns what to take that for. A transfer that may have begun stays
- * in doubt, and is tried again like one that has not. */
-dkv_err leaders_hear(struct router_call *call, dkv_err err);
+/* A call that was passed on has got reply; returns what to take its error for. A transfer that may have begun
+ * stays in doubt, and is tried again like one that has not, naming whom it was to relieve. */
+dkv_err leaders_hear(struct router_call *call, const struct reply *reply);
 
 /* Before a call is answered. A transfer in doubt is not called failed, whatever stopped its last attempt: a
  * hand-over that has begun goes on. */

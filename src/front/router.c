@@ -125,12 +125,6 @@ uint64_t router_now(const struct router *r)
 
 /* ---- answers ------------------------------------------------------------------------------------------ */
 
-static struct slice router_node_name(const struct router *r, uint32_t id)
-{
-    const struct map_node *node = map_node(node_map(r->config.node), id);
-    return node == NULL ? slice_of(NULL, 0) : slice_str(node->name);
-}
-
 void router_answer(struct router_call *call, struct reply *reply)
 {
     struct router *r = call->router;
@@ -149,7 +143,8 @@ void router_answer(struct router_call *call, struct reply *reply)
         reply->epoch = reply->epoch > epoch ? reply->epoch : epoch; /* a replacement may know of the next */
         reply->shard = call->shard;
         bool has_shard = call->shard != META_GROUP || op_is_for_leader(call->request.op); /* 0 is also none */
-        reply->leader = router_node_name(r, has_shard ? node_leader(r->config.node, call->shard) : 0);
+        reply->leader =
+            node_name_of(r->config.node, has_shard ? node_leader(r->config.node, call->shard) : 0);
     }
     struct buf token = {0};
     promise_put(call, reply, &token);
@@ -308,7 +303,7 @@ static void router_on_forwarded(struct forward *f, const struct reply *reply)
     if (call->request.detour) {
         detour_heard(call, reply);
     }
-    dkv_err err = leaders_hear(call, reply->err);
+    dkv_err err = leaders_hear(call, reply);
     bool failed = reply->node.len == 0 || err == DKV_UNAVAILABLE || err == DKV_NOT_LEADER;
     bool counts = failed && !detour_is_probe(call);
     if (counts && !reply->busy) {

@@ -494,6 +494,12 @@ const char *node_name(const struct node *n)
     return n->identity.name;
 }
 
+struct slice node_name_of(const struct node *n, uint32_t id)
+{
+    const struct map_node *node = map_node(n->config.map, id);
+    return node == NULL ? slice_of(NULL, 0) : slice_str(node->name);
+}
+
 uint64_t node_heartbeat_ms(const struct node *n)
 {
     return n->config.heartbeat_ms;

@@ -190,6 +190,7 @@ const struct map *node_map(const struct node *n); /* the current one, until this
 const struct ring *node_ring(const struct node *n);
 uint32_t node_self(const struct node *n);
 const char *node_name(const struct node *n);
+struct slice node_name_of(const struct node *n, uint32_t id); /* outlives the map; empty: no such node */
 uint64_t node_heartbeat_ms(const struct node *n);
 const char *node_client(const struct node *n,
                         uint32_t id);                     /* advertised client address; empty: not heard of */

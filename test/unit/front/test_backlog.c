@@ -189,14 +189,13 @@ START_TEST(an_heir_that_dies_is_not_waited_for)
 }
 END_TEST
 
-/* As that of a client which has heard nothing for too long. It comes less than two timeouts before the end:
- * after those its node would ask again, and that copy could be a late one (see below). */
+/* As that of a client which has heard nothing for too long. */
 START_TEST(a_second_request_does_not_hand_over_a_second_time)
 {
     static struct asked again;
     uint64_t term = at_leader()->term;
     transfer(leader, "", PATIENT_MS, &asked);
-    pass_ms(world, BACKLOG_MS - 3 * TIMEOUT_MS / 2);
+    pass_ms(world, BACKLOG_MS - 2 * TIMEOUT_MS);
     ck_assert(at_leader()->transferring);
     transfer(heir, "", PATIENT_MS, &again);
     pass_ms(world, BACKLOG_MS);

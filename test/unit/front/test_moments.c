@@ -266,6 +266,30 @@ START_TEST(a_transfer_whose_time_ends_at_any_moment_is_not_called_undone)
 }
 END_TEST
 
+/* The node that passed it on loses its link, and asks again. The hand-over may fail with that link. */
+START_TEST(a_transfer_to_anybody_hands_over_once_whenever_it_is_asked_again)
+{
+    struct world *w = running_slowly();
+    unsigned done = 0;
+    for (unsigned after_ms = 0; after_ms < HAND_OVER_MS; after_ms++) {
+        struct asked a;
+        uint32_t from = settled_leader(w);
+        uint32_t through = node_as((enum part)_i, from);
+        uint64_t term = replica_status(world_replica(w, from, SHARD))->term;
+        ask_begin(w, through, handover(SHARD, ""), &a);
+        pass_ms(w, after_ms);
+        net_sim_reset(w->net, through, from);
+        pass_ms(w, UINT64_C(10) * WORLD_ELECTION_MS);
+        uint64_t terms = replica_status(world_replica(w, from, SHARD))->term - term;
+        ck_assert_msg(a.done && terms <= 1, "after %u ms: %u terms", after_ms, (unsigned)terms);
+        ck_assert_int_eq(a.reply.err, settled_leader(w) == from ? DKV_UNKNOWN : DKV_OK);
+        done += a.reply.err == DKV_OK;
+    }
+    ck_assert_uint_gt(done, HAND_OVER_MS / 2);
+    world_free(w);
+}
+END_TEST
+
 START_TEST(a_new_leader_says_in_time_that_a_node_is_silent)
 {
     struct world *w = running_slowly();
@@ -604,6 +628,7 @@ Suite *moments_suite(void)
     tcase_add_loop_test(t, a_new_leader_says_in_time_that_a_node_is_silent, 0, 2);
     tcase_add_test(t, a_new_leader_of_the_map_cuts_no_request_short);
     tcase_add_test(t, a_replacement_that_went_to_a_frozen_leader_ends_with_the_election);
+    tcase_add_loop_test(t, a_transfer_to_anybody_hands_over_once_whenever_it_is_asked_again, 0, OUTSIDER);
     tcase_add_test(t, a_transfer_that_went_to_a_frozen_leader_stays_in_doubt);
     tcase_add_loop_test(t, what_a_frozen_leader_was_asked_is_asked_of_the_next, 0, OLD_LEADER);
     tcase_add_test(t, a_leader_that_is_back_answers_new_writes_below_those_of_its_former_term);
