@@ -21,7 +21,7 @@ struct hello {
 
 struct welcome {
     struct peer_identity who;
-    bool knew; /* the answerer has the caller's incarnation on record */
+    bool knew; /* the answerer vouches for the caller's incarnation */
 };
 
 struct refuse {

@@ -25,18 +25,23 @@ void peers_set_identity(struct peers *p, const struct peer_identity *self)
     p->self = *self;
 }
 
+static void peers_greet_anew(struct dialed *d)
+{
+    dialed_close(d, 0, "this node greets anew");
+}
+
 void peers_rehello_node(struct peers *p, uint32_t node)
 {
     struct dialed *d = peers_find(p, node);
     if (d != NULL) {
-        dialed_close(d, 0, "this node greets anew");
+        peers_greet_anew(d);
     }
 }
 
 void peers_rehello(struct peers *p)
 {
     for (size_t i = 0; i < p->dialed_count; i++) {
-        peers_rehello_node(p, p->dialed[i]->node);
+        peers_greet_anew(p->dialed[i]);
     }
 }
 

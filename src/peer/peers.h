@@ -44,7 +44,7 @@ struct peer_identity {
     uint64_t epoch;                              /* of its map */
     uint32_t life;          /* which of the node's lives (topo/map.h) the data directory is of, from 1 */
     uint32_t feature_level; /* the highest its program knows, from 1 */
-    bool voting;            /* it has begun to vote: not a new directory any more */
+    bool voting;            /* it votes, or will once it is on record: not a new directory any more */
     char client[ADDRESS_MAX + 8]; /* advertised client address; empty: none */
 };
 
@@ -52,7 +52,7 @@ struct peer_identity {
 struct peer_answer {
     const struct peer_identity *who; /* of the node that answered */
     dkv_err err;         /* DKV_OK: welcome; else refused, with what its peers_answer() was given */
-    bool knew;           /* welcome: it had our incarnation on record */
+    bool knew;           /* welcome: it vouches for our incarnation (shard/join.h) */
     struct slice detail; /* refused: one sentence */
 };
 
@@ -99,7 +99,7 @@ void peers_dialed(struct peers *p, uint32_t node, struct dial_result result, uin
 /* A stream was accepted on the peer port; taken. */
 void peers_accepted(struct peers *p, struct stream *s, uint64_t now_ms);
 
-/* Answer a hello. DKV_OK: welcome; knew says that this very incarnation is on record. Else refused with
+/* Answer a hello. DKV_OK: welcome; knew vouches for this very incarnation. Else refused with
  * detail (one sentence, copied). A caller that has gone meanwhile makes this a no-op; h is void afterwards.
  */
 void peers_answer(struct peers *p, struct handshake *h, dkv_err err, bool knew, struct slice detail);

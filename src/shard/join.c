@@ -28,6 +28,13 @@ bool join_is_disowned(const struct join *j, uint32_t node)
     return j->nodes[node].known && memcmp(j->nodes[node].incarnation, nobody, sizeof nobody) == 0;
 }
 
+void join_describe(const struct join *j, struct peer_identity *me)
+{
+    me->epoch = j->map->epoch;
+    me->life = j->voting ? j->life : map_node(j->map, j->self)->life;
+    me->voting = j->voting || j->announced == me->life;
+}
+
 static bool join_is_recorded(const struct join *j, uint32_t node, const uint8_t *incarnation)
 {
     return j->nodes[node].known &&
@@ -65,10 +72,7 @@ enum join_verdict join_judge(const struct join *j, const struct peer_identity *w
     if (join_is_recorded(j, who->node, who->incarnation) && j->nodes[who->node].life >= life) {
         return JOIN_WELCOME;
     }
-    bool is_behind =
-        j->epoch > j->map->epoch || who->epoch > j->map->epoch; /* it may be a replacement, then */
-    bool founds = !j->voting && !is_behind && map_node(j->map, j->self)->life == 1;
-    return who->voting || founds ? JOIN_RECORD : JOIN_WELCOME;
+    return who->voting ? JOIN_RECORD : JOIN_WELCOME;
 }
 
 bool join_knows(const struct join *j, uint32_t node, const uint8_t incarnation[PEER_INCARNATION_BYTES])
@@ -84,14 +88,29 @@ bool join_hears(const struct join *j, const struct peer_identity *who)
     return join_knows(j, who->node, who->incarnation);
 }
 
+void join_meet(struct join *j, const struct peer_identity *who)
+{
+    if (!j->voting && !who->voting) {
+        j->nodes[who->node].has_met = true;
+        memcpy(j->nodes[who->node].met, who->incarnation, PEER_INCARNATION_BYTES);
+    }
+}
+
+bool join_vouches(const struct join *j, const struct peer_identity *who)
+{
+    bool has_met = j->nodes[who->node].has_met &&
+                   memcmp(j->nodes[who->node].met, who->incarnation, PEER_INCARNATION_BYTES) == 0;
+    return join_hears(j, who) || (has_met && map_node(j->map, j->self)->life == 1);
+}
+
 void join_answered(struct join *j, const struct peer_identity *who, bool knows_us)
 {
     bool is_new = !who->voting && who->life == 1; /* one that replaces another shows that there is a past */
     enum join_answer answer = is_new ? JOIN_NEW : who->voting && knows_us ? JOIN_KNOWS_US : JOIN_STRANGER;
     uint32_t life = map_node(j->map, j->self)->life;
-    bool is_this_life = life == 1 || life == j->announced; /* else its record may be of an earlier one */
+    bool is_recorded_now = knows_us && life == j->announced; /* else merely met, or for an earlier life */
     j->nodes[who->node].answer = answer;
-    j->nodes[who->node].knows_life = knows_us && is_this_life ? life : 0;
+    j->nodes[who->node].knows_life = is_recorded_now ? life : 0;
     j->epoch = who->epoch > j->epoch ? who->epoch : j->epoch;
 }
 

@@ -5,7 +5,7 @@
  * refused: a lost disk never votes as its former self. An empty directory begins to vote only when no one can
  * have known a former self:
  *
- *   a majority of all nodes (this one counted) is new or knows this very incarnation, and so is or does
+ *   a majority of all nodes (this one counted) is new or vouches for this very incarnation, and so is or does
  *   everyone who can be reached;
  *   or every other node has answered;
  *   and in either case none has said that it knows another one.
@@ -14,11 +14,11 @@
  * it does, upon which the others record it, and begins when a majority of all nodes has (join_is_known()):
  * one of them outlives the loss of any minority.
  *
- * A node that votes does not record the incarnation of one that does not vote yet (else asking twice would be
- * proof). Nor does one that is to replace another: it knows nobody yet, and would take an empty directory
- * that the others refuse for the node of that name, and refuse the real one. Nor does it count as new. An
- * empty directory that has heard of a newer map than its own may be such a replacement, and records none
- * either.
+ * Only a directory that says that it votes is recorded. An empty one may be a mistake, such as a volume that
+ * is not mounted: whoever took it for the node of that name would refuse the real one. Founders must not
+ * become strangers to each other by being quicker, though. So a node that has met an empty directory before
+ * it voted itself, and would have counted as new for it, vouches for it from then on. That is in memory only,
+ * and refuses nobody. One that replaces another shows that there is a past: it is not new, and does not vouch.
  *
  * The same holds for a directory that has lost some of what it had: an older copy put back, or a disk that
  * did not keep what it had synced. A leader sees it when the replica rejects what it has acknowledged; then
@@ -57,11 +57,13 @@ struct join {
     struct {
         bool known;
         uint8_t incarnation[PEER_INCARNATION_BYTES];
-        uint32_t life;           /* of that directory */
-        enum join_answer answer; /* to our last hello that was answered */
-        uint32_t knows_life;     /* of ours, for which by that answer it has us on record; 0: none */
-        bool up;                 /* the link we asked over still stands */
-    } nodes[NODES_MAX + 1];      /* by node id */
+        uint32_t life;                       /* of that directory */
+        bool has_met;                        /* an empty directory of that name, before this one voted: */
+        uint8_t met[PEER_INCARNATION_BYTES]; /* the last such */
+        enum join_answer answer;             /* to our last hello that was answered */
+        uint32_t knows_life; /* of ours, for which by that answer it has us on record; 0: none */
+        bool up;             /* the link we asked over still stands */
+    } nodes[NODES_MAX + 1];  /* by node id */
 };
 
 /* The caller's memory; nobody is known yet, save self. */
@@ -76,8 +78,11 @@ void join_remember(struct join *j, uint32_t node, const uint8_t incarnation[PEER
 void join_disown(struct join *j, uint32_t node);
 bool join_is_disowned(const struct join *j, uint32_t node);
 
+/* What this node's handshakes say of it now: sets epoch, life and voting. */
+void join_describe(const struct join *j, struct peer_identity *me);
+
 enum join_verdict {
-    JOIN_WELCOME,       /* known, or new and not to be recorded */
+    JOIN_WELCOME,       /* known, or empty and not to be recorded: then join_meet() */
     JOIN_RECORD,        /* welcome once its incarnation is durable: then join_remember() */
     JOIN_OTHER_CLUSTER, /* refuse: another cluster id */
     JOIN_UNKNOWN_NODE,  /* refuse: no node of this map has that name and id */
@@ -98,7 +103,13 @@ bool join_knows(const struct join *j, uint32_t node, const uint8_t incarnation[P
 /* May Raft messages of who be heard: it is known so. NULL is fine. */
 bool join_hears(const struct join *j, const struct peer_identity *who);
 
-/* Our hello was answered by who; knows_us: it had our incarnation on record. */
+/* A handshake with who was judged JOIN_WELCOME. */
+void join_meet(struct join *j, const struct peer_identity *who);
+
+/* What who is told of itself: it is known so, or is empty and was met in time. */
+bool join_vouches(const struct join *j, const struct peer_identity *who);
+
+/* Our hello was answered by who; knows_us: it vouched for our incarnation. */
 void join_answered(struct join *j, const struct peer_identity *who, bool knows_us);
 void join_refused(struct join *j, uint32_t node); /* instead: it knows another directory of this node */
 void join_link(struct join *j, uint32_t node, bool up);
@@ -110,7 +121,7 @@ bool join_is_replaced(const struct join *j);
 bool join_may_vote(const struct join *j);
 
 /* Does a majority of all nodes, this one counted, have this directory on record for the life that it is to
- * begin? Founders have each other at once; others, when that life was announced. */
+ * begin? Only answers that came after that life was announced tell. */
 bool join_is_known(const struct join *j);
 
 #endif

@@ -179,6 +179,7 @@ void node_start_replicas(struct node *n);
 
 /* node_join.c */
 dkv_err node_replay_note(void *ctx, uint32_t key, struct slice value); /* of journal_replay */
+void node_renew_identity(struct node *n);               /* after a change of its map or its join */
 void node_join_durable(struct node *n, uint64_t batch); /* batches up to this one are durable */
 void node_maybe_vote(struct node *n);                   /* something changed: may it begin? */
 void node_ask_again(struct node *n, uint32_t node);     /* it has a new life: an answer may count now */

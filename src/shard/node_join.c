@@ -91,11 +91,16 @@ static uint32_t node_own_life(const struct node *n)
     return map_node(node_map(n), n->config.self)->life;
 }
 
+void node_renew_identity(struct node *n)
+{
+    join_describe(&n->join, &n->identity);
+    peers_set_identity(n->peers, &n->identity);
+}
+
 static void node_announce(struct node *n)
 {
     n->join.announced = node_own_life(n);
-    n->identity.voting = true;
-    peers_set_identity(n->peers, &n->identity);
+    node_renew_identity(n);
     peers_rehello(n->peers);
 }
 
@@ -128,6 +133,7 @@ static void node_on_durable_vote(struct node *n)
     }
     n->join.voting = true;
     n->join.life = n->voting_life;
+    node_renew_identity(n);
     node_start_replicas(n);
     peers_rehello(n->peers); /* who has not recorded us does so now */
 }
@@ -149,7 +155,7 @@ static bool node_record(struct node *n, const struct peer_identity *who, struct 
         struct recording *rec = &n->recordings[i];
         if (rec->batch == 0) {
             rec->node = who->node;
-            rec->life = who->voting ? who->life : map_node(node_map(n), who->node)->life;
+            rec->life = who->life;
             rec->handshake = h;
             memcpy(rec->incarnation, who->incarnation, PEER_INCARNATION_BYTES);
             rec->batch =
@@ -160,8 +166,7 @@ static bool node_record(struct node *n, const struct peer_identity *who, struct 
     return false;
 }
 
-/* Unless the node was disowned meanwhile. The caller is told that it is known, as at a second hello: this
- * node may have begun to vote since, and a new one that it does not know waits for all others. */
+/* Unless the node was disowned meanwhile. The caller is told that it is known: it waits for that to vote. */
 static void node_on_recorded(struct node *n, struct recording *rec)
 {
     bool other = join_is_taken(&n->join, rec->node, rec->incarnation, rec->life);
@@ -228,7 +233,8 @@ void node_on_hello(void *ctx, const struct peer_identity *who, struct handshake 
     struct node *n = ctx;
     switch (join_judge(&n->join, who)) {
     case JOIN_WELCOME:
-        peers_answer(n->peers, h, DKV_OK, join_hears(&n->join, who), (struct slice){0});
+        join_meet(&n->join, who);
+        peers_answer(n->peers, h, DKV_OK, join_vouches(&n->join, who), (struct slice){0});
         node_tell_map(n, who->node);
         break;
     case JOIN_RECORD:
@@ -297,6 +303,7 @@ void node_on_answer(void *ctx, uint32_t node, const struct peer_answer *a)
         join_answered(&n->join, a->who, a->knew);
         break;
     case JOIN_WELCOME:
+        join_meet(&n->join, a->who);
         join_answered(&n->join, a->who, a->knew);
         break;
     case JOIN_OTHER_CLUSTER:

@@ -113,15 +113,12 @@ static void node_on_adopted(void *ctx, const struct map *was)
     const struct map *map = node_map(n);
     log_info("event=map epoch=%llu feature_level=%u", (unsigned long long)map->epoch, map->feature_level);
     n->join.map = map;
-    n->identity.epoch = map->epoch;
+    node_renew_identity(n);
     n->knows_level = true;
     node_tell_level(n);
     if (n->state == NODE_CLOSING || node_end_if_replaced(n)) {
         return;
     }
-    n->identity.life = n->join.voting ? n->join.life : map_node(map, n->config.self)->life;
-    n->identity.voting = n->join.voting || n->join.announced == n->identity.life;
-    peers_set_identity(n->peers, &n->identity);
     for (uint32_t id = 1; id <= map->node_count; id++) {
         if (map_node(map, id)->life != map_node(was, id)->life) {
             log_warn("event=member_replaced node=%s life=%u", map_node(map, id)->name,

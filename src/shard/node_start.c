@@ -166,9 +166,6 @@ static struct replica *node_make_replica(struct node *n, struct seat *seat)
 void node_start_replicas(struct node *n)
 {
     n->state = NODE_VOTING;
-    n->identity.voting = true;
-    n->identity.life = n->join.life;
-    peers_set_identity(n->peers, &n->identity);
     for (uint32_t i = 0; i < n->seat_count; i++) {
         n->seats[i].replica = node_make_replica(n, &n->seats[i]);
         if (n->seats[i].replica == NULL) {
@@ -230,11 +227,9 @@ static void node_fill_identity(struct node *n)
         .cluster = n->config.map->cluster,
         .node = n->config.self,
         .boot = n->config.boot,
-        .epoch = node_map(n)->epoch,
-        .life = n->join.voting ? n->join.life : map_node(node_map(n), n->config.self)->life,
         .feature_level = n->config.feature_level,
-        .voting = n->join.voting,
     };
+    join_describe(&n->join, me);
     memcpy(me->name, map_node(n->config.map, n->config.self)->name, sizeof me->name);
     memcpy(me->incarnation, journal_incarnation(n->journal), sizeof me->incarnation);
     size_t len = strlen(n->config.client_address);

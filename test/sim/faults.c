@@ -17,6 +17,7 @@ typedef unsigned long long ull;
 #define PAUSE_MANY_MS    7000u
 #define PAUSE_LONG_MS    150000u
 #define FULL_ROOM        (64u << 10)
+#define FOUNDING_MS      200u
 #define LEVEL_BEFORE     2u
 
 /* ---- the network -------------------------------------------------------------------------------------- */
@@ -166,27 +167,42 @@ static void fault_write_error(struct faults *f)
     }
 }
 
-static void fault_full(struct faults *f)
+static void faults_fill(struct faults *f, struct host *h)
 {
-    if (f->full_ms != 0) {
-        return;
-    }
-    struct host *h = &f->sim->world->hosts[faults_any_node(f)];
     world_leave_room(h->disk, faults_below(f, FULL_ROOM));
     world_leave_room(h->files, faults_below(f, FULL_ROOM));
-    f->full_node = h->id;
     f->hurt |= BIT(h->id);
-    f->full_ms = f->sim->world->now_ms + 50 + faults_below(f, FULL_MS);
-    sim_trace(f->sim, "disk of n%u is full until %llu", h->id, (ull)f->full_ms);
+    f->full_ms[h->id] = f->sim->world->now_ms + 50 + faults_below(f, FULL_MS);
+    sim_trace(f->sim, "disk of n%u is full until %llu", h->id, (ull)f->full_ms[h->id]);
 }
 
-void faults_make_room(struct faults *f)
+static void fault_full(struct faults *f)
 {
-    if (f->full_ms != 0) {
-        memdisk_limit(f->sim->world->hosts[f->full_node].disk, UINT64_MAX);
-        memdisk_limit(f->sim->world->hosts[f->full_node].files, UINT64_MAX);
-        f->full_ms = 0;
+    faults_fill(f, &f->sim->world->hosts[faults_any_node(f)]);
+}
+
+/* Replicas grow alike, and so do their disks fill. */
+static void fault_full_many(struct faults *f)
+{
+    for (uint32_t i = 1; i <= f->sim->world->node_count; i++) {
+        if (faults_below(f, 4) > 0) {
+            faults_fill(f, &f->sim->world->hosts[i]);
+        }
     }
+}
+
+static void faults_make_room(struct faults *f, uint32_t node)
+{
+    memdisk_limit(f->sim->world->hosts[node].disk, UINT64_MAX);
+    memdisk_limit(f->sim->world->hosts[node].files, UINT64_MAX);
+    f->full_ms[node] = 0;
+}
+
+void faults_repair_disk(struct faults *f, uint32_t node)
+{
+    faults_make_room(f, node);
+    memdisk_fail_write(f->sim->world->hosts[node].disk, UINT32_MAX, DKV_IO);
+    memdisk_fail_call(f->sim->world->hosts[node].files, UINT32_MAX, DKV_IO);
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
@@ -242,11 +258,11 @@ static const struct {
     void (*act)(struct faults *f);
     unsigned weight;
 } kinds[] = {
-    {fault_cut, 3},         {fault_reset, 3},   {fault_kill, 4},  {fault_kill_leader, 3},
-    {fault_kill_all, 2},    {fault_stop, 2},    {fault_pause, 3}, {fault_slow, 2},
-    {fault_write_error, 2}, {fault_full, 2},    {loss_begin, 3},  {fault_transfer, 3},
-    {fault_snapshot, 3},    {fault_balance, 1}, {fault_flip, 3},  {fault_pause_many, 1},
-    {fault_slow_some, 2},   {fault_look, 3},
+    {fault_cut, 3},         {fault_reset, 3},   {fault_kill, 4},      {fault_kill_leader, 3},
+    {fault_kill_all, 2},    {fault_stop, 2},    {fault_pause, 3},     {fault_slow, 2},
+    {fault_write_error, 2}, {fault_full, 2},    {loss_begin, 3},      {fault_transfer, 3},
+    {fault_snapshot, 3},    {fault_balance, 1}, {fault_flip, 3},      {fault_pause_many, 1},
+    {fault_slow_some, 2},   {fault_look, 3},    {fault_full_many, 1}, {loss_unmount, 2},
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
@@ -275,7 +291,9 @@ struct faults *faults_new(struct sim *s)
     f->selection = (uint32_t)faults_below(f, BIT(KINDS));
     f->selection |= BIT(faults_below(f, KINDS));
     f->selection = faults_below(f, 4) == 0 ? BIT(KINDS) - 1 : f->selection;
-    f->next_ms = s->world->now_ms + 400 + faults_below(f, 800);
+    bool founds_badly = faults_below(f, 4) == 0;
+    f->next_ms = s->world->now_ms + (founds_badly ? 0 : 400 + faults_below(f, 800));
+    f->hurry_ms = founds_badly ? s->world->now_ms + FOUNDING_MS : 0;
     if (faults_below(f, 2) == 0) {
         struct frame_faults frames;
         frames.lose = (uint32_t)faults_below(f, 20);
@@ -372,16 +390,12 @@ void faults_heal(struct faults *f)
     net_sim_heal(w->net);
     net_sim_disturb(w->net, &none);
     w->slow_disks = false;
-    f->full_ms = 0;
     f->spoiled = 0;
     for (uint32_t i = 1; i <= w->node_count; i++) {
-        memdisk_limit(w->hosts[i].disk, UINT64_MAX);
-        memdisk_limit(w->hosts[i].files, UINT64_MAX);
+        faults_repair_disk(f, i);
         w->hosts[i].pause_until = 0;
         w->hosts[i].write_ms = 0;
         w->hosts[i].hangs = false;
-        memdisk_fail_write(w->hosts[i].disk, UINT32_MAX, DKV_IO);
-        memdisk_fail_call(w->hosts[i].files, UINT32_MAX, DKV_IO);
     }
     sim_trace(f->sim, "healed");
 }
@@ -411,13 +425,16 @@ void faults_turn(struct faults *f)
         f->heal_ms = 0;
         sim_trace(f->sim, "heal");
     }
-    if (f->full_ms != 0 && w->now_ms >= f->full_ms) {
-        faults_make_room(f);
+    for (uint32_t i = 1; i <= w->node_count; i++) {
+        if (f->full_ms[i] != 0 && w->now_ms >= f->full_ms[i]) {
+            faults_make_room(f, i);
+        }
     }
     if (!f->healed && w->now_ms >= f->next_ms) {
         uint64_t before = f->still_ms;
         faults_choose(f);
-        f->next_ms = w->now_ms + f->still_ms - before + 30 + faults_below(f, PAUSE_BETWEEN_MS);
+        uint64_t pause_ms = 30 + faults_below(f, PAUSE_BETWEEN_MS);
+        f->next_ms = w->now_ms + f->still_ms - before + pause_ms / (w->now_ms < f->hurry_ms ? 20 : 1);
     }
     if (f->healed && f->spoiled == 0) {
         faults_upgrade(f);

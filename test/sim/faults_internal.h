@@ -8,6 +8,7 @@
 /* Of a node that lost its disk. */
 enum loss_stage {
     LOSS_NONE,
+    LOSS_SEEMS,  /* it is only not mounted, and will be again; nobody is told */
     LOSS_FRESH,  /* down; the cluster does not know yet */
     LOSS_ASKING, /* it is being told */
     LOSS_TOLD,   /* the node may start */
@@ -33,10 +34,11 @@ struct faults {
     uint32_t selection; /* bit i: kinds[i] happens */
     uint32_t hurt;      /* bit i: the disk of node i failed or was full once */
     uint64_t next_ms;
+    uint64_t hurry_ms; /* until then faults come thick: the first handshakes are over in moments */
     uint64_t heal_ms;  /* of a cut; 0: none */
-    uint64_t full_ms;  /* of a full disk; 0: none */
     uint64_t still_ms; /* for so long most nodes stood still */
-    uint32_t full_node;
+    uint64_t full_ms[WIRE_NODES_MAX]; /* by node: until when its disk is full; 0: it is not */
+    uint32_t voted;                   /* bit i: the directory of node i has begun to vote */
     bool healed;
     struct loss losses[WIRE_NODES_MAX]; /* by node */
     uint32_t spoiled;                   /* bit i: node i keeps lasting[i] */
@@ -45,15 +47,16 @@ struct faults {
 
 uint64_t faults_below(const struct faults *f, uint64_t n);
 uint32_t faults_any_node(const struct faults *f);
-uint32_t faults_victim(const struct faults *f);    /* a leader's node more often than another */
-void faults_kill(struct faults *f, uint32_t node); /* if it is up */
-void faults_make_room(struct faults *f);           /* a full disk is full no more */
+uint32_t faults_victim(const struct faults *f);           /* a leader's node more often than another */
+void faults_kill(struct faults *f, uint32_t node);        /* if it is up */
+void faults_repair_disk(struct faults *f, uint32_t node); /* it is not full, and no write is to fail */
 
 /* faults_lasting.c */
 void lasting_turn(struct faults *f);
 
 /* faults_loss.c */
 void loss_begin(struct faults *f);
+void loss_unmount(struct faults *f);
 bool loss_is_at(const struct faults *f, uint32_t node);     /* it is not whole again yet */
 bool loss_is_untold(const struct faults *f, uint32_t node); /* nor does the cluster know */
 void loss_turn(struct faults *f);

@@ -5,7 +5,8 @@
  *   2. loss_turn    any other node is told (member replace), again and again until it answers "done"
  *   3. loss_turn    the node starts empty; when all its new replicas are voters it is whole again
  *
- * Or the node is merely cut off, and given up while it runs. Several may be at any of these steps at once,
+ * Or the node is merely cut off, and given up while it runs; or it starts empty for a while, and then has its own
+ * disk again (loss_unmount). Several may be at any of these steps at once,
  * as long as they are a minority of each shard. */
 #include "sim/faults_internal.h"
 
@@ -14,7 +15,8 @@
 
 #include <stdio.h>
 
-#define ASK_MS 800u
+#define ASK_MS       800u
+#define UNMOUNTED_MS 6000u
 
 /* ---- requests of an operator -------------------------------------------------------------------------- */
 
@@ -88,12 +90,19 @@ static bool loss_is_fair(const struct faults *f, uint32_t node)
         }
     }
     for (uint32_t i = 1; i <= w->node_count; i++) {
-        if (!loss_is_at(f, i) && (!w->hosts[i].up || !node_is_voting(w->hosts[i].node))) {
+        if (!loss_is_at(f, i) && (f->voted & BIT(i)) == 0) {
             return false; /* one that never voted needs an answer of all others, for ever */
         }
     }
-    const struct host *h = &w->hosts[node];
-    return !loss_is_at(f, node) || (f->losses[node].stage == LOSS_BACK && h->up && node_is_voting(h->node));
+    bool is_back = f->losses[node].stage == LOSS_BACK && (f->voted & BIT(node)) != 0;
+    return !w->hosts[node].closing && (!loss_is_at(f, node) || is_back);
+}
+
+static void loss_wipe(struct faults *f, uint32_t node)
+{
+    oracle_lost(f->sim->oracle, node);
+    world_wipe(f->sim->world, node);
+    f->voted &= ~BIT(node);
 }
 
 /* Nobody hears it, and it hears nobody. */
@@ -126,15 +135,41 @@ void loss_begin(struct faults *f)
     sim_trace(f->sim, "n%u loses its disk", node);
     f->sim->totals.crashes++;
     loss->step_ms = w->now_ms + 100 + faults_below(f, 1000);
-    faults_make_room(f);
-    world_kill(w, node, true);
-    oracle_lost(f->sim->oracle, node);
-    world_wipe(w, node);
+    if (w->hosts[node].up) {
+        world_kill(w, node, true);
+    }
+    loss_wipe(f, node);
     if (faults_below(f, 2) == 0) { /* someone starts it before the cluster knows: it must not vote */
         w->hosts[node].restart_ms = w->now_ms + faults_below(f, 300);
     } else {
         w->hosts[node].restart_ms = UINT64_MAX;
     }
+}
+
+void loss_unmount(struct faults *f)
+{
+    struct world *w = f->sim->world;
+    uint32_t node = faults_any_node(f);
+    if (loss_is_at(f, node) || !loss_is_fair(f, node)) {
+        return;
+    }
+    faults_kill(f, node);
+    faults_repair_disk(f, node);
+    world_unmount(w, node);
+    f->losses[node] =
+        (struct loss){.stage = LOSS_SEEMS, .step_ms = w->now_ms + faults_below(f, UNMOUNTED_MS)};
+    sim_trace(f->sim, "the disk of n%u is not mounted until %llu", node,
+              (unsigned long long)f->losses[node].step_ms);
+}
+
+static void loss_mount(struct faults *f, uint32_t node)
+{
+    struct host *h = &f->sim->world->hosts[node];
+    faults_kill(f, node);
+    world_mount(f->sim->world, node);
+    h->ended = 0;
+    f->losses[node].stage = LOSS_NONE;
+    sim_trace(f->sim, "the disk of n%u is mounted", node);
 }
 
 /* Another node than the lost one, which is up. 0: none. */
@@ -195,8 +230,7 @@ static void loss_turn_cut_off(struct faults *f, uint32_t node, uint32_t witness)
     } else if (loss->stage == LOSS_TOLD && net_sim_is_cut(w->net, witness, node)) {
         net_sim_heal(w->net);
     } else if (loss->stage == LOSS_TOLD && !h->up && !h->closing && h->ended == FATAL_LOCKED) {
-        oracle_lost(f->sim->oracle, node);
-        world_wipe(w, node);
+        loss_wipe(f, node);
         loss->cut_off = false;
     }
 }
@@ -206,9 +240,11 @@ static void loss_turn_node(struct faults *f, uint32_t node)
     struct world *w = f->sim->world;
     struct host *h = &w->hosts[node];
     struct loss *loss = &f->losses[node];
-    if (loss_is_untold(f, node) && !loss->cut_off && h->up && node_is_voting(h->node)) {
+    bool votes = h->up && node_is_voting(h->node);
+    if (votes && (loss->stage == LOSS_SEEMS || (loss_is_untold(f, node) && !loss->cut_off))) {
         sim_violation(f->sim, "node %u lost its disk and votes as its former self", node);
     }
+    f->voted |= votes ? BIT(node) : 0;
     if (loss->stage == LOSS_NONE || w->now_ms < loss->step_ms) {
         return;
     }
@@ -216,6 +252,8 @@ static void loss_turn_node(struct faults *f, uint32_t node)
     uint32_t witness = loss_witness(f, node);
     if (loss->cut_off) {
         loss_turn_cut_off(f, node, witness);
+    } else if (loss->stage == LOSS_SEEMS && !h->closing) {
+        loss_mount(f, node);
     } else if (loss->stage == LOSS_FRESH && h->up) {
         world_kill(w, node, false);
         h->restart_ms = UINT64_MAX;
@@ -227,8 +265,7 @@ static void loss_turn_node(struct faults *f, uint32_t node)
         h->restart_ms = w->now_ms;
     } else if (loss->stage == LOSS_BACK && !h->up && !h->closing && h->ended == FATAL_LOCKED) {
         /* It was given up twice, as the first answer was lost, and began with a map between the two. */
-        oracle_lost(f->sim->oracle, node);
-        world_wipe(w, node);
+        loss_wipe(f, node);
         loss->stage = LOSS_TOLD;
     } else if (loss->stage == LOSS_BACK && h->up && loss_is_over(f, node)) {
         sim_trace(f->sim, "n%u is whole again", node);

@@ -17,6 +17,7 @@
  *   pause NODE DURATION    it does nothing, and then goes on as if nothing had been
  *   sleep NODE DURATION    likewise its machine, whose monotonic clock stands still meanwhile
  *   lose-disk NODE         kill with power, and then its disk is empty
+ *   unmount NODE           kill, and then it finds an empty directory; "mount": kill, and it finds its own
  *   fail-disk NODE         its next write fails
  *   fill-disk NODE [BYTES] there is no room left on it, or so much; "free-disk": as much as anybody wants
  *   slow-disk NODE [DURATION]  each of its writes takes that long; without: as usual again

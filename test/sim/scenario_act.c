@@ -444,6 +444,21 @@ static bool act_end(struct scenario *s, char **words, size_t n)
     return true;
 }
 
+static bool act_mount(struct scenario *s, char **words, size_t n)
+{
+    struct world *w = scenario_stage(s);
+    uint32_t node = n > 1 ? scenario_node(s, words[1]) : 0;
+    bool mounts = strcmp(words[0], "mount") == 0;
+    if (node == 0 || mounts != (w->hosts[node].unmounted[0] != NULL)) {
+        return false;
+    }
+    if (w->hosts[node].up) {
+        world_kill(w, node, false);
+    }
+    (mounts ? world_mount : world_unmount)(w, node);
+    return true;
+}
+
 static bool act_hurt(struct scenario *s, char **words, size_t n)
 {
     uint32_t node = n > 1 ? scenario_node(s, words[1]) : 0;
@@ -562,6 +577,8 @@ static const struct {
     {"kill", act_end},
     {"stop", act_end},
     {"lose-disk", act_end},
+    {"unmount", act_mount},
+    {"mount", act_mount},
     {"fail-disk", act_hurt},
     {"fill-disk", act_hurt},
     {"free-disk", act_hurt},

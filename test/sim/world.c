@@ -74,6 +74,9 @@ void world_free(struct world *w)
         if (w->hosts[i].up) {
             world_kill(w, i, true);
         }
+        if (w->hosts[i].unmounted[0] != NULL) {
+            world_mount(w, i);
+        }
         memdisk_free(w->hosts[i].disk);
         memdisk_free(w->hosts[i].files);
     }
@@ -470,6 +473,30 @@ void world_wipe(struct world *w, uint32_t id)
     memdisk_free(h->disk);
     memdisk_free(h->files);
     host_make_disks(h);
+}
+
+void world_unmount(struct world *w, uint32_t id)
+{
+    struct host *h = &w->hosts[id];
+    ensure(!h->up);
+    ensure(!h->closing);
+    ensure(h->unmounted[0] == NULL);
+    h->unmounted[0] = h->disk;
+    h->unmounted[1] = h->files;
+    host_make_disks(h);
+}
+
+void world_mount(struct world *w, uint32_t id)
+{
+    struct host *h = &w->hosts[id];
+    ensure(!h->up);
+    ensure(!h->closing);
+    ensure(h->unmounted[0] != NULL);
+    memdisk_free(h->disk);
+    memdisk_free(h->files);
+    h->disk = h->unmounted[0];
+    h->files = h->unmounted[1];
+    h->unmounted[0] = h->unmounted[1] = NULL;
 }
 
 void world_leave_room(struct memdisk *m, uint64_t bytes)

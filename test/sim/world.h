@@ -23,6 +23,7 @@ struct host {
     bool closing; /* it ends in order: no longer up, not yet startable */
     struct memdisk *disk;
     struct memdisk *files;
+    struct memdisk *unmounted[2]; /* its real disk and files, while it has others; else NULL */
     struct memjobs *jobs;
     struct node *node;     /* NULL: down */
     struct router *router; /* NULL: down */
@@ -104,6 +105,11 @@ void world_sleep(struct world *w, uint32_t id, uint64_t ms);
 
 /* It is down: its disk is replaced by an empty one. */
 void world_wipe(struct world *w, uint32_t id);
+
+/* It is down: its volume is not mounted, and it finds empty directories in its place; or it is again, and
+ * what was written to those is gone. */
+void world_unmount(struct world *w, uint32_t id);
+void world_mount(struct world *w, uint32_t id);
 
 /* From now on so much is free in one of its directories; UINT64_MAX: there is no end. */
 void world_leave_room(struct memdisk *m, uint64_t bytes);

@@ -40,8 +40,8 @@ START_TEST(a_caller_is_judged_by_cluster_name_and_incarnation)
         {"known, other directory, says it votes", 2, 8, true, false, false, true, true, JOIN_IMPOSTOR},
         {"known, other directory, we are new ourselves", 2, 8, false, false, false, true, false,
          JOIN_IMPOSTOR},
-        {"unknown and new, we are new too", 2, 7, false, false, false, false, false, JOIN_RECORD},
-        {"unknown and new, we vote: never recorded", 2, 7, false, false, false, false, true, JOIN_WELCOME},
+        {"unknown and new, we are new too", 2, 7, false, false, false, false, false, JOIN_WELCOME},
+        {"unknown and new, we vote", 2, 7, false, false, false, false, true, JOIN_WELCOME},
         {"unknown and voting", 2, 7, true, false, false, false, true, JOIN_RECORD},
         {"another cluster", 2, 7, true, true, false, true, true, JOIN_OTHER_CLUSTER},
         {"another name for that id", 2, 7, true, false, true, true, true, JOIN_UNKNOWN_NODE},
@@ -112,14 +112,46 @@ START_TEST(one_who_knows_another_directory_outweighs_a_majority)
 }
 END_TEST
 
-START_TEST(a_caller_with_a_newer_map_is_not_recorded_before_it_votes)
+START_TEST(an_empty_directory_that_was_met_in_time_is_vouched_for_and_keeps_no_other_out)
 {
     struct map *map = three_nodes();
     struct join j;
-    struct peer_identity empty = node(map, 2, 7, false);
+    struct peer_identity empty = node(map, 2, 8, false);
+    struct peer_identity real = node(map, 2, 7, true);
+    struct peer_identity another = node(map, 2, 9, false);
+    struct peer_identity late = node(map, 3, 6, false);
     join_init(&j, map, 1);
-    empty.epoch = 2;
-    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
+    ck_assert(!join_vouches(&j, &empty));
+    join_meet(&j, &empty);
+    j.voting = true;
+    join_meet(&j, &late);
+    ck_assert(join_vouches(&j, &empty) && !join_hears(&j, &empty));
+    ck_assert(!join_vouches(&j, &another) && !join_vouches(&j, &late));
+    ck_assert_int_eq(join_judge(&j, &real), JOIN_RECORD);
+    map_free(map);
+}
+END_TEST
+
+START_TEST(a_node_says_that_it_votes_only_for_the_life_that_it_announced_or_began)
+{
+    struct map *map = three_nodes();
+    struct map *next = map_replace_node(map, 1);
+    struct join j;
+    struct peer_identity me;
+    join_init(&j, map, 1);
+    join_describe(&j, &me);
+    ck_assert(!me.voting && me.life == 1 && me.epoch == 1);
+    j.announced = 1;
+    join_describe(&j, &me);
+    ck_assert(me.voting);
+    j.map = next;
+    join_describe(&j, &me);
+    ck_assert(!me.voting && me.life == 2 && me.epoch == 2);
+    j.voting = true;
+    j.life = 1;
+    join_describe(&j, &me);
+    ck_assert(me.voting && me.life == 1);
+    map_free(next);
     map_free(map);
 }
 END_TEST
@@ -165,6 +197,9 @@ START_TEST(a_directory_is_known_when_a_majority_has_recorded_it_for_this_life)
     struct peer_identity voter = node(map, 2, 7, true);
     join_init(&j, map, 1);
     join_answered(&j, &voter, false);
+    ck_assert(!join_is_known(&j));
+    join_answered(&j, &voter, true); /* perhaps it has only met us */
+    j.announced = 1;
     ck_assert(!join_is_known(&j));
     join_answered(&j, &voter, true);
     ck_assert(join_is_known(&j));
@@ -214,6 +249,9 @@ START_TEST(a_disowned_directory_is_refused_and_the_nodes_next_life_is_not)
     ck_assert_int_eq(join_judge(&j, &other), JOIN_IMPOSTOR);
     j.map = next;
     ck_assert_int_eq(join_judge(&j, &who), JOIN_REPLACED);
+    ck_assert_int_eq(join_judge(&j, &other), JOIN_WELCOME);
+    other.voting = true;
+    other.life = 2;
     ck_assert_int_eq(join_judge(&j, &other), JOIN_RECORD);
     map_free(next);
     map_free(map);
@@ -261,7 +299,7 @@ START_TEST(for_a_later_life_another_directory_is_let_in_and_the_former_one_is_no
         {"so also where it was never seen", 2, 0, 7, 1, true, true, JOIN_REPLACED},
         {"an empty one that does not know yet", 2, 1, 8, 1, false, true, JOIN_WELCOME},
         {"an empty one with the map", 2, 1, 8, 2, false, true, JOIN_WELCOME},
-        {"an empty one, and we are new too", 2, 1, 8, 1, false, false, JOIN_RECORD},
+        {"an empty one, and we are new too", 2, 1, 8, 1, false, false, JOIN_WELCOME},
         {"it votes in its new life", 2, 1, 8, 2, true, true, JOIN_RECORD},
         {"it votes, and we lag behind in the map", 1, 1, 8, 2, true, true, JOIN_RECORD},
         {"it is known in its new life", 2, 2, 7, 2, true, true, JOIN_WELCOME},
@@ -292,22 +330,15 @@ START_TEST(for_a_later_life_another_directory_is_let_in_and_the_former_one_is_no
 }
 END_TEST
 
-START_TEST(a_directory_that_replaces_another_records_only_those_who_vote)
+START_TEST(a_directory_that_replaces_another_vouches_for_no_empty_one)
 {
     struct map *map = three_nodes();
     struct join j;
     join_init(&j, map, 1);
     struct peer_identity empty = node(map, 2, 8, false);
-    struct peer_identity real = node(map, 2, 7, true);
-    struct peer_identity third = node(map, 3, 6, true);
-    third.epoch = 2;
-    join_answered(&j, &third, false); /* its map is on the way */
-    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
-    map->nodes[0].life = 2;
-    join_init(&j, map, 1);
-    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
-    ck_assert(!join_hears(&j, &empty));
-    ck_assert_int_eq(join_judge(&j, &real), JOIN_RECORD);
+    join_meet(&j, &empty);
+    map->nodes[0].life = 2; /* it learns what it is */
+    ck_assert(!join_vouches(&j, &empty));
     struct peer_identity replacing = node(map, 1, 9, false);
     replacing.life = 2;
     join_init(&j, map, 2); /* and the empty one does not come to vote by its word */
@@ -373,11 +404,12 @@ Suite *join_suite(void)
     tcase_add_test(t, a_disowned_directory_is_refused_and_the_nodes_next_life_is_not);
     tcase_add_test(t, raft_is_heard_only_from_recorded_nodes_whose_life_goes_on);
     tcase_add_test(t, for_a_later_life_another_directory_is_let_in_and_the_former_one_is_not);
-    tcase_add_test(t, a_directory_that_replaces_another_records_only_those_who_vote);
+    tcase_add_test(t, a_directory_that_replaces_another_vouches_for_no_empty_one);
     tcase_add_test(t, a_directory_waits_for_the_newest_map_anyone_who_answered_has);
     tcase_add_test(t, a_directory_that_votes_is_over_when_the_map_gives_its_node_another_life);
     tcase_add_test(t, one_who_knows_another_directory_outweighs_a_majority);
-    tcase_add_test(t, a_caller_with_a_newer_map_is_not_recorded_before_it_votes);
+    tcase_add_test(t, an_empty_directory_that_was_met_in_time_is_vouched_for_and_keeps_no_other_out);
+    tcase_add_test(t, a_node_says_that_it_votes_only_for_the_life_that_it_announced_or_began);
     tcase_add_test(t, one_stranger_that_can_be_reached_outweighs_a_majority);
     tcase_add_test(t, a_stranger_that_is_gone_makes_no_majority);
     tcase_add_test(t, a_directory_is_known_when_a_majority_has_recorded_it_for_this_life);
