@@ -16,6 +16,8 @@ typedef unsigned long long ull;
 #define SLOW_MS          400u
 #define PAUSE_MANY_MS    7000u
 #define PAUSE_LONG_MS    150000u
+#define SLEEP_MS         3000u
+#define NARROW_BYTES     (UINT64_C(32) << 10) /* a second, at least */
 #define FULL_ROOM        (64u << 10)
 #define FOUNDING_MS      200u
 #define LEVEL_BEFORE     2u
@@ -69,6 +71,24 @@ static void fault_reset(struct faults *f)
     sim_trace(f->sim, "reset n%u n%u", a, b);
 }
 
+static void fault_drop(struct faults *f)
+{
+    uint32_t node = faults_victim(f);
+    uint64_t which = rng_next(&f->sim->rng);
+    net_sim_drop(f->sim->world->net, node, which & rng_next(&f->sim->rng));
+    sim_trace(f->sim, "some connections break at n%u alone", node);
+}
+
+/* Links to some nodes are narrow, until this comes again. */
+static void fault_narrow(struct faults *f)
+{
+    for (uint32_t i = 1; i <= f->sim->world->node_count; i++) {
+        uint64_t rate = faults_below(f, 2) == 0 ? NARROW_BYTES << faults_below(f, 6) : 0;
+        net_sim_narrow(f->sim->world->net, i, rate);
+        sim_trace(f->sim, "links to n%u carry %llu bytes a second", i, (ull)rate);
+    }
+}
+
 /* ---- nodes -------------------------------------------------------------------------------------------- */
 
 void faults_kill(struct faults *f, uint32_t node)
@@ -78,6 +98,7 @@ void faults_kill(struct faults *f, uint32_t node)
     if (w->hosts[node].up) {
         sim_trace(f->sim, "kill n%u%s", node, power ? " (power)" : "");
         f->sim->totals.crashes++;
+        net_sim_drop(w->net, node, power && faults_below(f, 2) == 0 ? UINT64_MAX : 0);
         world_kill(w, node, power);
     }
 }
@@ -120,6 +141,16 @@ static void fault_pause(struct faults *f)
     struct host *h = &f->sim->world->hosts[leader == 0 ? faults_any_node(f) : leader];
     h->pause_until = f->sim->world->now_ms + 10 + faults_below(f, 700);
     sim_trace(f->sim, "pause n%u until %llu", h->id, (ull)h->pause_until);
+}
+
+static void fault_sleep(struct faults *f)
+{
+    struct world *w = f->sim->world;
+    struct host *h = &w->hosts[faults_victim(f)];
+    if (h->up && h->pause_until <= w->now_ms && h->wake_ms <= w->now_ms) {
+        world_sleep(w, h->id, 10 + faults_below(f, SLEEP_MS));
+        sim_trace(f->sim, "n%u sleeps until %llu", h->id, (ull)h->wake_ms);
+    }
 }
 
 /* Most nodes stand still together, for longer than elections, links and questions wait; once perhaps for
@@ -263,6 +294,7 @@ static const struct {
     {fault_write_error, 2}, {fault_full, 2},    {loss_begin, 3},      {fault_transfer, 3},
     {fault_snapshot, 3},    {fault_balance, 1}, {fault_flip, 3},      {fault_pause_many, 1},
     {fault_slow_some, 2},   {fault_look, 3},    {fault_full_many, 1}, {loss_unmount, 2},
+    {fault_drop, 3},        {fault_narrow, 1},  {fault_sleep, 2},
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
@@ -393,7 +425,8 @@ void faults_heal(struct faults *f)
     f->spoiled = 0;
     for (uint32_t i = 1; i <= w->node_count; i++) {
         faults_repair_disk(f, i);
-        w->hosts[i].pause_until = 0;
+        net_sim_narrow(w->net, i, 0);
+        w->hosts[i].pause_until = w->hosts[i].wake_ms; /* its clock is set for the whole sleep */
         w->hosts[i].write_ms = 0;
         w->hosts[i].hangs = false;
     }

@@ -28,8 +28,9 @@ struct end {
     size_t under_way;       /* bytes that were written here and not delivered */
     bool in_bulk;           /* a long write is among them, or was since there last were none */
     bool paused;
-    bool closed; /* by its owner: nothing but on_close reaches it */
-    bool dead;   /* its node died: nobody hears */
+    bool closed;    /* by its owner: nothing but on_close reaches it */
+    bool half_open; /* the other end is gone without a word: a write finds that out */
+    bool dead;      /* its node died: nobody hears */
 };
 
 /* The ends of one node, and which of them has something due first. */
@@ -164,6 +165,10 @@ static void end_lose_input(struct end *e)
 static void end_write(struct stream *stream, struct buf *data)
 {
     struct end *e = CONTAINER(stream, struct end, stream);
+    if (e->half_open && !e->dead && !e->closed) {
+        e->half_open = false;
+        end_push_close(e, DKV_IO);
+    }
     if (e->other == NULL || e->dead || e->closed) {
         buf_fini(data);
         return;
@@ -272,15 +277,21 @@ uint64_t net_sim_frames(const struct net_sim *n, uint32_t from, uint32_t to, enu
     return n->frames[from][to][kind];
 }
 
+/* Its owner hears that the connection broke. */
+static void end_break(struct end *e)
+{
+    end_lose_input(e);
+    end_push_close(e, DKV_IO);
+    e->closed = true;
+}
+
 static void net_sim_reset_towards(struct net_sim *n, uint32_t node, uint32_t far)
 {
     struct link *ends = &n->shores[node].ends;
     for (struct link *item = ends->next; item != ends; item = item->next) {
         struct end *e = CONTAINER(item, struct end, link);
         if (e->far == far && !e->closed && !e->dead) {
-            end_lose_input(e);
-            end_push_close(e, DKV_IO);
-            e->closed = true;
+            end_break(e);
         }
     }
 }
@@ -289,6 +300,27 @@ void net_sim_reset(struct net_sim *n, uint32_t a, uint32_t b)
 {
     net_sim_reset_towards(n, a, b);
     net_sim_reset_towards(n, b, a);
+}
+
+void net_sim_drop(struct net_sim *n, uint32_t node, uint64_t which)
+{
+    struct link *ends = &n->shores[node].ends;
+    for (struct link *item = ends->next; item != ends; item = item->next) {
+        struct end *e = CONTAINER(item, struct end, link);
+        struct end *other = e->other;
+        which = which >> 1 | which << 63;
+        if ((which & 1) == 0 || e->far == WIRE_CLIENTS || e->closed || e->dead || other == NULL) {
+            continue;
+        }
+        if (list_empty(&e->in)) {
+            other->half_open = true;
+        } else {
+            end_push_close(other, DKV_IO); /* the answer to what is on its way */
+        }
+        end_break(e);
+        other->other = NULL;
+        e->other = NULL;
+    }
 }
 
 void net_sim_die(struct net_sim *n, uint32_t node)
