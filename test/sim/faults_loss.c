@@ -5,9 +5,9 @@
  *   2. loss_turn    any other node is told (member replace), again and again until it answers "done"
  *   3. loss_turn    the node starts empty; when all its new replicas are voters it is whole again
  *
- * Or the node is merely cut off, and given up while it runs; or it starts empty for a while, and then has its own
- * disk again (loss_unmount). Several may be at any of these steps at once,
- * as long as they are a minority of each shard. */
+ * Or the node is merely cut off, and given up while it runs; or it starts empty for a while, and then has its
+ * own disk again (loss_unmount). Several may be at any of these steps at once, as long as they are a minority
+ * of each shard. */
 #include "sim/faults_internal.h"
 
 #include "base/mem.h"
@@ -74,8 +74,8 @@ bool loss_is_untold(const struct faults *f, uint32_t node)
     return f->losses[node].stage == LOSS_FRESH || f->losses[node].stage == LOSS_ASKING;
 }
 
-/* Every shard keeps a majority without this node and those that are not whole again yet. A replacement can
- * be lost, too, from the moment that it votes. */
+/* Every shard keeps a majority without this node and those that are not whole again, or have not voted yet. A
+ * replacement can be lost, too, from the moment that it votes. */
 static bool loss_is_fair(const struct faults *f, uint32_t node)
 {
     const struct world *w = f->sim->world;
@@ -83,19 +83,15 @@ static bool loss_is_fair(const struct faults *f, uint32_t node)
     for (const struct map_shard *shard = map->shards; shard < map->shards + map->shard_count; shard++) {
         uint32_t kept = 0;
         for (uint32_t k = 0; k < shard->replica_count; k++) {
-            kept += shard->replicas[k].node != node && !loss_is_at(f, shard->replicas[k].node);
+            uint32_t other = shard->replicas[k].node;
+            kept += other != node && !loss_is_at(f, other) && (f->voted & BIT(other)) != 0;
         }
         if (kept <= shard->replica_count / 2) {
             return false;
         }
     }
-    for (uint32_t i = 1; i <= w->node_count; i++) {
-        if (!loss_is_at(f, i) && (f->voted & BIT(i)) == 0) {
-            return false; /* one that never voted needs an answer of all others, for ever */
-        }
-    }
-    bool is_back = f->losses[node].stage == LOSS_BACK && (f->voted & BIT(node)) != 0;
-    return !w->hosts[node].closing && (!loss_is_at(f, node) || is_back);
+    bool is_back = f->losses[node].stage == LOSS_BACK;
+    return !w->hosts[node].closing && (f->voted & BIT(node)) != 0 && (!loss_is_at(f, node) || is_back);
 }
 
 static void loss_wipe(struct faults *f, uint32_t node)
