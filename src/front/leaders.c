@@ -126,8 +126,8 @@ void leaders_transfer(struct router_call *call)
     }
 }
 
-/* The leader that a transfer in doubt has reached; 0: not known. A node without a replica may have asked one of
- * long ago. */
+/* The leader that a transfer in doubt has reached; 0: not known. A node without a replica may have asked one
+ * of long ago. */
 static uint32_t leaders_reached(const struct router_call *call, const struct reply *reply)
 {
     struct node *n = call->router->config.node;

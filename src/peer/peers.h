@@ -99,9 +99,8 @@ void peers_dialed(struct peers *p, uint32_t node, struct dial_result result, uin
 /* A stream was accepted on the peer port; taken. */
 void peers_accepted(struct peers *p, struct stream *s, uint64_t now_ms);
 
-/* Answer a hello. DKV_OK: welcome; knew vouches for this very incarnation. Else refused with
- * detail (one sentence, copied). A caller that has gone meanwhile makes this a no-op; h is void afterwards.
- */
+/* Answer a hello. DKV_OK: welcome; knew vouches for this very incarnation. Else refused with detail (one
+ * sentence, copied). A caller that has gone meanwhile makes this a no-op; h is void afterwards. */
 void peers_answer(struct peers *p, struct handshake *h, dkv_err err, bool knew, struct slice detail);
 
 /* Queue a frame; false: the link is down or the queue is full (dropped). A reply to a peer that is heard

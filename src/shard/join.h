@@ -18,7 +18,8 @@
  * is not mounted: whoever took it for the node of that name would refuse the real one. Founders must not
  * become strangers to each other by being quicker, though. So a node that has met an empty directory before
  * it voted itself, and would have counted as new for it, vouches for it from then on. That is in memory only,
- * and refuses nobody. One that replaces another shows that there is a past: it is not new, and does not vouch.
+ * and refuses nobody. One that replaces another shows that there is a past: it is not new, and does not
+ * vouch.
  *
  * The same holds for a directory that has lost some of what it had: an older copy put back, or a disk that
  * did not keep what it had synced. A leader sees it when the replica rejects what it has acknowledged; then
@@ -57,13 +58,13 @@ struct join {
     struct {
         bool known;
         uint8_t incarnation[PEER_INCARNATION_BYTES];
-        uint32_t life;                       /* of that directory */
-        bool has_met;                        /* an empty directory of that name, before this one voted: */
-        uint8_t met[PEER_INCARNATION_BYTES]; /* the last such */
-        enum join_answer answer;             /* to our last hello that was answered */
-        uint32_t knows_life; /* of ours, for which by that answer it has us on record; 0: none */
-        bool up;             /* the link we asked over still stands */
-    } nodes[NODES_MAX + 1];  /* by node id */
+        uint32_t life;           /* of that directory */
+        enum join_answer answer; /* to our last hello that was answered */
+        uint32_t knows_life;     /* of ours, for which by that answer it has us on record; 0: none */
+        bool up;                 /* the link we asked over still stands */
+        bool has_met;            /* an empty directory of that name, before this one voted; the last: */
+        uint8_t met[PEER_INCARNATION_BYTES];
+    } nodes[NODES_MAX + 1]; /* by node id */
 };
 
 /* The caller's memory; nobody is known yet, save self. */

@@ -1,7 +1,7 @@
 /* node_join.c - how a node gets to know the others, and when it begins to vote; join.h has the rules.
  *
  * Happy path, in steps:
- *   1. node_on_hello     a caller is judged; a new incarnation is recorded before its node is welcomed
+ *   1. node_on_hello     a caller is judged; an unknown one that votes is recorded before it is welcomed
  *   2. node_on_answer    the same for a node that answers our own hello
  *   3. node_maybe_vote   once that is safe, it has a majority record it; then "voting" is noted durably
  *   4. node_join_durable what is recorded counts; the replicas start
@@ -212,9 +212,9 @@ static void node_refuse_impostor(struct node *n, const struct peer_identity *who
                    ? "the data directory of node %s lacks what the node had acknowledged, or once did: "
                      "it was an older copy, or its disk lost what was synced; bring the node back with: "
                      "dkvctl member replace %s"
-                   : "node %s is known with another data directory (incarnation): its disk was lost or "
-                     "exchanged, and a lost disk must not vote as its former self; bring the node back with: "
-                     "dkvctl member replace %s",
+                   : "node %s is known with another data directory (incarnation): its disk is not mounted, "
+                     "or was lost or exchanged, and a lost disk must not vote as its former self; start it "
+                     "with its own directory, or bring the node back with: dkvctl member replace %s",
                who->name, who->name);
     peers_answer(n->peers, h, DKV_LOCKED, false, buf_slice(&detail));
     buf_fini(&detail);
