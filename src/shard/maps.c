@@ -124,7 +124,7 @@ static dkv_err maps_found(struct maps *m)
     if (m->current == NULL) {
         return DKV_NO_MEMORY;
     }
-    m->current->feature_level = m->config.former ? MAP_LEVEL_LEAST : level;
+    m->current->feature_level = m->config.voted ? MAP_LEVEL_LEAST : level;
     m->lacks_file = true;
     return DKV_OK;
 }

@@ -29,7 +29,8 @@ struct maps_config {
     struct jobs *jobs;       /* borrowed */
     const struct map *first; /* epoch 1, as computed; borrowed during maps_open() */
     const char *name;        /* of this node, for words to the operator; borrowed */
-    bool former;             /* the directory was used before: if its file is lost, its cluster may be at the
+    bool former;             /* the directory has a journal from before */
+    bool voted;              /* and has voted, so it had the file: if that is lost, its cluster may be at the
                                 lowest feature level there is */
     bool replacement;        /* it votes in a later life of its node, for which the first map will not do */
     uint32_t level;          /* the highest feature level this program knows */

@@ -158,6 +158,7 @@ dkv_err node_open_map(struct node *n, struct buf *why)
         .first = n->config.map,
         .name = name,
         .former = !journal_is_new(n->journal),
+        .voted = n->join.voting,
         .replacement = n->join.voting && n->join.life > 1,
         .level = n->config.feature_level,
         .ctx = n,

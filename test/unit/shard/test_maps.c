@@ -14,6 +14,7 @@ struct rig {
     uint64_t was; /* epoch, at the last adoption */
     dkv_err failure;
     unsigned closed;
+    bool voted;
 };
 
 static void on_adopted(void *ctx, const struct map *was)
@@ -59,6 +60,7 @@ static dkv_err rig_open_as(struct rig *r, bool former, uint32_t level)
         .first = r->first,
         .name = "n1",
         .former = former,
+        .voted = r->voted,
         .level = level,
         .ctx = r,
         .on_adopted = on_adopted,
@@ -151,9 +153,18 @@ START_TEST(a_map_without_a_journal_is_refused_but_not_written_before_there_is_on
 }
 END_TEST
 
-START_TEST(a_used_directory_without_its_map_begins_at_the_lowest_level)
+START_TEST(a_first_start_that_ended_before_its_map_does_not_lower_the_level)
 {
     struct rig r = {.disk = memdisk_new(), .jobs = memjobs_new(), .first = some_map("", 0)};
+    ck_assert_int_eq(rig_open_as(&r, true, MAP_FEATURE_LEVEL), DKV_OK);
+    ck_assert_uint_eq(maps_current(r.maps)->feature_level, MAP_FEATURE_LEVEL);
+    rig_fini(&r);
+}
+END_TEST
+
+START_TEST(a_used_directory_without_its_map_begins_at_the_lowest_level)
+{
+    struct rig r = {.disk = memdisk_new(), .jobs = memjobs_new(), .first = some_map("", 0), .voted = true};
     ck_assert_int_eq(rig_open_as(&r, true, MAP_FEATURE_LEVEL), DKV_OK);
     ck_assert_uint_eq(maps_current(r.maps)->feature_level, MAP_LEVEL_LEAST);
     ck_assert_int_eq(maps_keep_first(r.maps), DKV_OK);
@@ -432,6 +443,7 @@ Suite *maps_suite(void)
     TCase *t = tcase_create("maps");
     tcase_add_test(t, a_new_directory_begins_with_the_first_map_and_finds_it_again);
     tcase_add_test(t, a_map_without_a_journal_is_refused_but_not_written_before_there_is_one);
+    tcase_add_test(t, a_first_start_that_ended_before_its_map_does_not_lower_the_level);
     tcase_add_test(t, a_used_directory_without_its_map_begins_at_the_lowest_level);
     tcase_add_test(t, a_map_is_acted_upon_only_when_it_is_on_the_disk);
     tcase_add_test(t, after_a_crash_it_is_the_former_map_or_the_new_one_and_after_publishing_the_new_one);
