@@ -337,8 +337,19 @@ START_TEST(a_directory_that_replaces_another_vouches_for_no_empty_one)
     join_init(&j, map, 1);
     struct peer_identity empty = node(map, 2, 8, false);
     join_meet(&j, &empty);
+    empty.epoch = 2; /* whichever of the two has heard of a newer map */
+    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
+    empty.epoch = 1;
+    struct peer_identity third = node(map, 3, 6, true);
+    third.epoch = 2;
+    join_answered(&j, &third, false);
+    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
     map->nodes[0].life = 2; /* it learns what it is */
     ck_assert(!join_vouches(&j, &empty));
+    struct peer_identity real = node(map, 2, 7, true);
+    ck_assert_int_eq(join_judge(&j, &empty), JOIN_WELCOME);
+    ck_assert(!join_hears(&j, &empty));
+    ck_assert_int_eq(join_judge(&j, &real), JOIN_RECORD);
     struct peer_identity replacing = node(map, 1, 9, false);
     replacing.life = 2;
     join_init(&j, map, 2); /* and the empty one does not come to vote by its word */
