@@ -287,7 +287,8 @@ struct dkv_call *dkv_touch(struct dkv *db, struct dkv_bytes key, uint64_t ttl_ms
 
 /* Take a lock for ttl_ms (up to an hour), which is a lease: the reply's id is its token. Or keep it for
  * another ttl_ms: token is the one that it is held with, else 0. Another's: DKV_CONDITION. Count the time
- * from before the call, and give writes the token as their fence: one that comes too late does nothing then.
+ * from before the call, less a tenth for clocks that differ, and give writes the token as their fence: one
+ * that comes too late does nothing then.
  *
  * To wait in turn, set how->queue, and at DKV_CONDITION ask again with the reply's waits_with as token, at
  * least once a second: a place is lost after five. dkv_unlock() gives up a place, too. Keep the lock

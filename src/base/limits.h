@@ -39,6 +39,7 @@
 #define SHARD_LOCKS_MAX  65536u                 /* of a shard */
 #define LOCKS_FEW        1024u                  /* given also over --max-memory; each shard has its part */
 #define LOCK_TTL_MS_MAX  3600000u
+#define CLOCK_SKEW_PART  10u   /* of any time, what a clock may lose on another: chrony slews by a twelfth */
 #define LOCK_WAITERS_MAX 1024u /* in the queue of one */
 #define LOCK_PLACE_MS    5000u /* without asking again: a pause, and the time to leave a frozen node */
 

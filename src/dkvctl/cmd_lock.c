@@ -2,10 +2,11 @@
  *
  *   wait in its queue -> run the program, keep the lock at a third of its lease -> give it back
  *
- * The lease is counted from the moment a request was sent, on this machine's clock, and log time runs no
- * faster than that: so when it is over here it may still be held there, but never the other way round. Then,
- * or when the shard says that it is lost, the program is told to end (SIGTERM, after a while SIGKILL). A
- * program that writes with its fencing token is stopped by the shard even when it does not end in time.
+ * The lease is counted from the moment a request was sent, on this machine's clock, less what that may lose
+ * on the leader's (Gray and Cheriton 1989, section 5): so when it is over here it may still be held there,
+ * but never the other way round. Then, or when the shard says that it is lost, the program is told to end
+ * (SIGTERM, after a while SIGKILL). A program that writes with its fencing token is stopped by the shard even
+ * when it does not end in time.
  *
  * The lock is given back when nothing is left of a program that was ended (keeper.h). When this process is
  * killed, so is all of that, and the lease is all that is left.
@@ -19,6 +20,7 @@
 #include "dkvctl/seen.h"
 #include "dkvctl/session.h"
 
+#include "base/limits.h"
 #include "base/rng.h"
 
 #include <inttypes.h>
@@ -110,7 +112,8 @@ static int lock_refused(const struct reply *rep)
 
 static void lock_note_held(struct holder *h)
 {
-    h->held_until_us = h->sent_us + h->ttl_ms * 1000;
+    uint64_t margin_ms = h->ttl_ms / CLOCK_SKEW_PART + TICK_MS; /* only a tick sees the end */
+    h->held_until_us = h->sent_us + (h->ttl_ms - margin_ms) * 1000;
     h->keep_at_us = h->sent_us + h->ttl_ms * 1000 / 3;
 }
 

@@ -10,6 +10,7 @@ integration_tests = \
 	test/integration/chaos-many-shards.sh \
 	test/integration/chaos.sh \
 	test/integration/clock-jump.sh \
+	test/integration/clock-rate.sh \
 	test/integration/cluster-health.sh \
 	test/integration/config.sh \
 	test/integration/completion.sh \

@@ -1,7 +1,8 @@
-# clock.sh - wall clocks that jump, one for each node, by libfaketime; source it after cluster.sh.
+# clock.sh - wall clocks that jump, one for each node, and clocks that are slow, by libfaketime; source it after cluster.sh.
 #
-#   clock_begin            after cluster_init: nodes that are started from now on have clocks of their own
-#   clock_set NAME OFFSET  for example +1d or -3h from the true time
+#   clock_begin                    after cluster_init: nodes that are started from now on have clocks of their own
+#   clock_set NAME OFFSET          for example +1d or -3h from the true time
+#   clock_run_at RATE COMMAND...   in place of this shell, with all its clocks at that rate, such as 0.95
 # shellcheck shell=bash disable=SC2154  # variables of cluster.sh
 
 clock_begin() {
@@ -10,6 +11,11 @@ clock_begin() {
 }
 
 clock_set() { echo "$2" >"$DIR/clock.$1"; } # NAME OFFSET
+
+clock_run_at() { # RATE COMMAND...
+    export LD_PRELOAD=$CLOCK_LIBRARY FAKETIME="+0 x$1" ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0
+    exec "${@:2}"
+}
 
 # The monotonic clocks are left alone: those do not jump when somebody sets the time.
 node_exec() { # NAME COMMAND...
