@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "front/admit.h"
+#include "front/explain.h"
 #include "front/router_internal.h"
 #include "proto/shard_view.h"
 
@@ -27,7 +28,12 @@ static bool leaders_leads(const struct router_call *call)
 /* Busy: a node that has passed it on for a part of its time is to ask again. */
 static void leaders_fail_busy(struct router_call *call, const char *why)
 {
-    router_answer(call, &(struct reply){.err = DKV_UNAVAILABLE, .detail = slice_str(why), .busy = true});
+    struct node *n = call->router->config.node;
+    struct buf text = {0};
+    buf_put_text(&text, why);
+    explain_missing(n, map_shard(node_map(n), call->shard), &text);
+    router_answer(call, &(struct reply){.err = DKV_UNAVAILABLE, .detail = buf_slice(&text), .busy = true});
+    buf_fini(&text);
 }
 
 /* The leader here has begun to hand over: how far is it? */

@@ -328,6 +328,27 @@ START_TEST(a_new_leader_of_the_map_cuts_no_request_short)
 }
 END_TEST
 
+START_TEST(a_transfer_that_ends_without_a_leader_says_who_is_missing)
+{
+    struct world *w = running_slowly();
+    struct said s = {0};
+    char want[128];
+    uint32_t from = settled_leader(w);
+    uint32_t heir = node_as(HEIR, from);
+    uint32_t third = node_as(THIRD, from);
+    world_sleep(w, heir, FREEZE_MS);
+    world_sleep(w, third, FREEZE_MS);
+    struct request q = handover(SHARD, map_node(w->map, heir)->name);
+    q.timeout_ms = FREEZE_MS - WORLD_ELECTION_MS;
+    snprintf(want, sizeof want,
+             "!31 the leader has stepped down, and no new one is known yet (missing: n%u, n%u)",
+             heir < third ? heir : third, heir < third ? third : heir);
+    ck_assert_str_eq(say(w, from, &q, &s), want);
+    said_fini(&s);
+    world_free(w);
+}
+END_TEST
+
 /* ---- a frozen leader ---------------------------------------------------------------------------------- */
 
 /* Its connections stand, so what only a leader does is passed to it. No client is there to ask again. */
@@ -629,6 +650,7 @@ Suite *moments_suite(void)
     tcase_add_test(t, a_new_leader_of_the_map_cuts_no_request_short);
     tcase_add_test(t, a_replacement_that_went_to_a_frozen_leader_ends_with_the_election);
     tcase_add_loop_test(t, a_transfer_to_anybody_hands_over_once_whenever_it_is_asked_again, 0, OUTSIDER);
+    tcase_add_test(t, a_transfer_that_ends_without_a_leader_says_who_is_missing);
     tcase_add_test(t, a_transfer_that_went_to_a_frozen_leader_stays_in_doubt);
     tcase_add_loop_test(t, what_a_frozen_leader_was_asked_is_asked_of_the_next, 0, OLD_LEADER);
     tcase_add_test(t, a_leader_that_is_back_answers_new_writes_below_those_of_its_former_term);
