@@ -25,6 +25,12 @@ static void trace_write(struct trace *tr, struct json *line)
     buf_fini(&text);
 }
 
+/* A lease or time to live, as long as it is sure to last. */
+static struct json *trace_new_life(const struct trace *tr, uint64_t ms)
+{
+    return json_new_number(1000 * ms * 100 / (100 + tr->skew));
+}
+
 /* A filling is told as the hash of the whole: with one bit changed it is a value that nobody wrote. */
 static struct json *trace_new_value(struct slice value)
 {
@@ -141,7 +147,7 @@ static void trace_end_single(struct tracer *t, const char *op, struct json *valu
     struct json *line = trace_line(t, op, buf_slice(&t->key));
     json_set(line, "value", value);
     if (t->call.request.ttl_ms != TTL_NONE) {
-        json_set(line, "ttl", json_new_number(1000 * t->call.request.ttl_ms));
+        json_set(line, "ttl", trace_new_life(t->trace, t->call.request.ttl_ms));
     }
     trace_set_times(line, t, now, outcome);
     if (t->call.reply.err == DKV_OK || t->call.reply.err == DKV_NOT_FOUND) {
@@ -386,7 +392,7 @@ static void trace_end_lock(struct tracer *t, uint64_t now)
     if (token != 0) {
         struct json *line = trace_line(t, took ? "lock" : "unlock", buf_slice(&t->key));
         json_set(line, "id", json_new_number(token));
-        json_set(line, "ttl", json_new_number(1000 * t->trace->lease_ms));
+        json_set(line, "ttl", trace_new_life(t->trace, t->trace->lease_ms));
         if (took && t->place != 0) {
             json_set(line, "index", json_new_number(rep->index));
         }

@@ -26,6 +26,7 @@ struct trace {
     uint64_t ttl_ms;      /* the longest time to live; from 128 */
     uint64_t timeout_ms;  /* of a call */
     uint64_t value_bytes; /* to about so many some values of PART_KEYS are filled up; 0: none is */
+    uint64_t skew;        /* per cent: what the clocks of nodes may gain on that of the moments given here */
     const struct ring *ring;
     uint64_t lines;    /* out */
     uint64_t answered; /* out: operations with an answer */

@@ -178,7 +178,7 @@ static void client_identify(struct client *client, const struct crowd *c, const 
     snprintf((char *)q->id.client, sizeof q->id.client, "client %zu", (size_t)(client - c->all));
     q->id.sequence = client->sequence;
     q->id.lowest_unanswered = client->sequence;
-    q->until = h->clock_ms + over;
+    q->until = world_clock(h) + over - now;
 }
 
 static struct attempt *attempt_new(struct crowd *c, struct client *client, uint32_t node)

@@ -12,6 +12,7 @@ typedef unsigned long long ull;
 #define PAUSE_BETWEEN_MS 600u
 #define DOWN_MS          1200u
 #define CUT_MS           1200u
+#define CUT_CLIENTS_MS   4000u /* longer than they wait */
 #define FULL_MS          1500u
 #define SLOW_MS          400u
 #define PAUSE_MANY_MS    7000u
@@ -19,6 +20,7 @@ typedef unsigned long long ull;
 #define SLEEP_MS         3000u
 #define NARROW_BYTES     (UINT64_C(32) << 10) /* a second, at least */
 #define FULL_ROOM        (64u << 10)
+#define CLOCK_MS         1000000u /* clocks of nodes differ by up to that */
 #define FOUNDING_MS      200u
 #define LEVEL_BEFORE     2u
 
@@ -71,9 +73,21 @@ static void fault_reset(struct faults *f)
     sim_trace(f->sim, "reset n%u n%u", a, b);
 }
 
+/* Some nodes do not hear the clients that speak over the wire, or are not heard by them. */
+static void fault_cut_clients(struct faults *f)
+{
+    struct world *w = f->sim->world;
+    for (uint32_t i = 1; i <= w->node_count; i++) {
+        net_sim_cut(w->net, WIRE_CLIENTS, i, faults_below(f, 3) == 0);
+        net_sim_cut(w->net, i, WIRE_CLIENTS, faults_below(f, 3) == 0);
+    }
+    f->heal_ms = w->now_ms + 50 + faults_below(f, CUT_CLIENTS_MS);
+    sim_trace(f->sim, "clients are cut off from some nodes until %llu", (ull)f->heal_ms);
+}
+
 static void fault_drop(struct faults *f)
 {
-    uint32_t node = faults_victim(f);
+    uint32_t node = faults_below(f, 4) == 0 ? WIRE_CLIENTS : faults_victim(f);
     uint64_t which = rng_next(&f->sim->rng);
     net_sim_drop(f->sim->world->net, node, which & rng_next(&f->sim->rng));
     sim_trace(f->sim, "some connections break at n%u alone", node);
@@ -294,7 +308,7 @@ static const struct {
     {fault_write_error, 2}, {fault_full, 2},    {loss_begin, 3},      {fault_transfer, 3},
     {fault_snapshot, 3},    {fault_balance, 1}, {fault_flip, 3},      {fault_pause_many, 1},
     {fault_slow_some, 2},   {fault_look, 3},    {fault_full_many, 1}, {loss_unmount, 2},
-    {fault_drop, 3},        {fault_narrow, 1},  {fault_sleep, 2},
+    {fault_drop, 3},        {fault_narrow, 1},  {fault_sleep, 2},     {fault_cut_clients, 2},
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
@@ -368,13 +382,21 @@ void faults_down(struct faults *f, uint32_t node)
     faults_check_end(f, h);
 }
 
+/* Nobody compares clocks, nor those of two lives. */
+void faults_set_clock(struct faults *f, uint32_t node)
+{
+    struct host *h = &f->sim->world->hosts[node];
+    h->clock_ms = faults_below(f, CLOCK_MS);
+    h->gains = h->clock_ms % 2 == 0 ? f->sim->skew : 0;
+}
+
 /* A program of an older version may come back as the new one. */
 static void faults_start(struct faults *f, uint32_t node)
 {
     struct world *w = f->sim->world;
     struct host *h = &w->hosts[node];
     h->level = f->healed || faults_below(f, 3) > 0 ? 0 : h->level;
-    h->clock_ms = faults_below(f, SIM_CLOCK_MS); /* nobody compares clocks, nor those of two lives */
+    faults_set_clock(f, node);
     sim_trace(f->sim, "start n%u%s", node, h->level != 0 ? " (an older version)" : "");
     world_start(w, node);
     if (!h->up) {

@@ -301,9 +301,9 @@ void rule_status(const struct looked *l, const struct group *g)
     }
     rule_config(l, g);
     const struct host *h = &l->o->sim->world->hosts[s->node];
-    uint64_t now = h->world->now_ms + h->clock_ms - h->slept_ms;
+    uint64_t now = world_monotonic(h);
     const struct faults *faults = l->o->sim->faults;
-    uint64_t still_ms = STILL_MS + (faults == NULL ? 0 : faults_still_ms(faults));
+    uint64_t still_ms = STILL_MS + (faults == NULL ? 0 : faults_still_ms(faults)) * (100 + h->gains) / 100;
     if (status.role == ROLE_LEADER && now > group_deadline(g) + still_ms) {
         VIOLATION(l, "has a deadline long past: %llu", (ull)group_deadline(g));
     }

@@ -285,6 +285,7 @@ static void run_make(struct sim *s)
     s->world->appends_bytes = 1u << (10 + rng_below(&s->rng, 6));
     s->world->backlog_bytes = 1u << (8 + rng_below(&s->rng, 10));
     s->world->apply_ms = (seed >> 36) % 3 == 0 ? APPLY_TURN_MS : 0;
+    s->skew = (seed >> 53) % 4 == 0 ? 100 / (CLOCK_SKEW_PART - 1) : 0;
     s->faults = faults_new(s);
     s->oracle = oracle_new(s);
     s->crowd = crowd_new(s);
@@ -297,7 +298,7 @@ static void run_make(struct sim *s)
     }
     sim_trace(s, "%u nodes, %u shards of %u replicas", nodes, shards, replicas);
     for (uint32_t i = 1; i <= nodes; i++) {
-        s->world->hosts[i].clock_ms = rng_below(&s->rng, SIM_CLOCK_MS); /* nobody compares clocks */
+        faults_set_clock(s->faults, i);
         world_start(s->world, i);
     }
 }

@@ -4,8 +4,6 @@
 
 #include "sim/world.h"
 
-#define SIM_CLOCK_MS 1000000u /* clocks of nodes differ by up to that */
-
 struct sim_options {
     uint64_t seed;
     uint32_t guards_off; /* bits of enum core_guard */
@@ -44,6 +42,7 @@ struct sim {
     struct sim_options options;
     struct sim_totals totals;
     unsigned command_version; /* the highest in any log */
+    uint32_t skew;            /* per cent: what the clock of a node may gain on those of the clients */
     struct world *world;
     struct rng rng; /* of the schedule; the world has its own */
     struct oracle *oracle;

@@ -60,6 +60,7 @@ struct tracers *tracers_new(struct sim *s, uint64_t value_bytes)
                               .rng = {.state = rng_next(&s->rng)},
                               .prefix = "t",
                               .value_bytes = value_bytes,
+                              .skew = s->skew,
                               .keys = KEYS,
                               .accounts = ACCOUNTS,
                               .lease_ms = LEASE_MS,

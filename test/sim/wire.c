@@ -309,7 +309,7 @@ void net_sim_drop(struct net_sim *n, uint32_t node, uint64_t which)
         struct end *e = CONTAINER(item, struct end, link);
         struct end *other = e->other;
         which = which >> 1 | which << 63;
-        if ((which & 1) == 0 || e->far == WIRE_CLIENTS || e->closed || e->dead || other == NULL) {
+        if ((which & 1) == 0 || e->closed || e->dead || other == NULL) {
             continue;
         }
         if (list_empty(&e->in)) {

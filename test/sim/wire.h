@@ -44,8 +44,8 @@ void net_sim_set_rtt(struct net_sim *n, uint64_t us);
 /* Break all connections between two nodes; both ends hear of it. */
 void net_sim_reset(struct net_sim *n, uint32_t a, uint32_t b);
 
-/* Connections of a node to others break at its end alone, one for each bit of which: the other end is half
- * open until it writes, as when a firewall forgets them or a machine has lost its power. */
+/* Connections of a node, or of the clients, break at that end alone, one for each bit of which: the other end
+ * is half open until it writes, as when a firewall forgets them or a machine has lost its power. */
 void net_sim_drop(struct net_sim *n, uint32_t node, uint64_t which);
 
 /* A node has died: what others hold to it breaks after the usual delay; its own ends are silent from now on.

@@ -94,18 +94,30 @@ static uint64_t host_resident(void)
     return 0;
 }
 
+static uint64_t host_clock_after(const struct host *h, uint64_t ms)
+{
+    return h->clock_ms + ms * (100 + h->gains) / 100;
+}
+
+uint64_t world_clock(const struct host *h)
+{
+    return host_clock_after(h, h->world->now_ms);
+}
+
+uint64_t world_monotonic(const struct host *h)
+{
+    uint64_t now_ms = h->world->now_ms;
+    return host_clock_after(h, (now_ms > h->wake_ms ? now_ms : h->wake_ms) - h->slept_ms);
+}
+
 static uint64_t host_now(void *ctx)
 {
-    const struct host *h = ctx;
-    uint64_t now_ms = h->world->now_ms;
-    uint64_t left_ms = h->wake_ms > now_ms ? h->wake_ms - now_ms : 0;
-    return now_ms + h->clock_ms - (h->slept_ms - left_ms);
+    return world_monotonic(ctx);
 }
 
 static uint64_t host_clock_us(void *ctx)
 {
-    const struct host *h = ctx;
-    return (h->world->now_ms + h->clock_ms) * 1000;
+    return world_clock(ctx) * 1000;
 }
 
 /* A deadline of its clock as one of the world's; one that is long past stays so. */
@@ -114,8 +126,8 @@ static uint64_t host_deadline(const struct host *h, uint64_t at_ms)
     if (at_ms == UINT64_MAX) {
         return UINT64_MAX;
     }
-    at_ms += h->slept_ms;
-    return at_ms < h->clock_ms ? 0 : at_ms - h->clock_ms;
+    uint64_t rate = 100 + h->gains;
+    return at_ms < h->clock_ms ? 0 : ((at_ms - h->clock_ms) * 100 + rate - 1) / rate + h->slept_ms;
 }
 
 static void host_dial(void *ctx, uint32_t node, const struct address *to)

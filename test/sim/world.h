@@ -34,6 +34,7 @@ struct host {
     uint64_t restart_ms;   /* down: when to start again; the owner's */
     uint64_t leave_ms;     /* up and told to stop: end at the latest then; 0: not told */
     uint64_t clock_ms;   /* what its monotonic clock is ahead of the world's; the owner's, before it starts */
+    uint32_t gains;      /* per cent, that clock on the world's; the same */
     uint64_t slept_ms;   /* so long its machine has slept since the start, the sleep under way included: */
     uint64_t wake_ms;    /* the last one ends then */
     uint64_t write_ms;   /* each write takes at least so long; the owner's */
@@ -102,6 +103,10 @@ void world_stop(struct world *w, uint32_t id); /* as SIGTERM: hand over, finish,
 
 /* It is up; its machine sleeps: nothing goes on, and its monotonic clock stands still. */
 void world_sleep(struct world *w, uint32_t id, uint64_t ms);
+
+/* What its clocks say: the one that goes on during a sleep, and the one that does not. */
+uint64_t world_clock(const struct host *h);
+uint64_t world_monotonic(const struct host *h);
 
 /* It is down: its disk is replaced by an empty one. */
 void world_wipe(struct world *w, uint32_t id);
