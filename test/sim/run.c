@@ -21,9 +21,12 @@
 #define SHARDS_MANY    24u     /* and of the others */
 #define DRIFT_CHECK_MS 600u    /* of a few; many are checked less often, or their logs would never all rest */
 #define STEPS_MAX      100000u /* at one moment */
-#define FAR_MS         45u     /* to a far node, one way: answers take longer than a heartbeat */
 #define STEP_MS        2u      /* clients and faults act this often */
 #define LONG_BYTES     (4 * SHORT_BYTES) /* at most, of the values of one cluster in eight */
+
+/* To a far node, one way, by the fastest clock: answers take longer than a heartbeat, and the two round trips
+ * of a read still fit into an election timeout. */
+#define FAR_MS 45u
 
 /* At least, of a snapshot being fetched: with the events of some seconds it has a megabyte, and has to arrive
  * before the log behind it is gone. With long values it is several times as large, and pieces are, too. */
@@ -294,7 +297,7 @@ static void run_make(struct sim *s)
     s->world->on_down = run_down;
     if (rng_below(&s->rng, 3) == 0) {
         uint32_t far = 1 + (uint32_t)rng_below(&s->rng, nodes);
-        net_sim_move(s->world->net, far, rng_below(&s->rng, FAR_MS));
+        net_sim_move(s->world->net, far, rng_below(&s->rng, FAR_MS) * 100 / (100 + s->skew));
     }
     sim_trace(s, "%u nodes, %u shards of %u replicas", nodes, shards, replicas);
     for (uint32_t i = 1; i <= nodes; i++) {
