@@ -303,7 +303,7 @@ void rule_status(const struct looked *l, const struct group *g)
     const struct host *h = &l->o->sim->world->hosts[s->node];
     uint64_t now = world_monotonic(h);
     const struct faults *faults = l->o->sim->faults;
-    uint64_t still_ms = STILL_MS + (faults == NULL ? 0 : faults_still_ms(faults)) * (100 + h->gains) / 100;
+    uint64_t still_ms = (STILL_MS + (faults == NULL ? 0 : faults_still_ms(faults))) * (100 + h->gains) / 100;
     if (status.role == ROLE_LEADER && now > group_deadline(g) + still_ms) {
         VIOLATION(l, "has a deadline long past: %llu", (ull)group_deadline(g));
     }
