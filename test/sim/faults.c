@@ -347,6 +347,9 @@ struct faults *faults_new(struct sim *s)
         frames.later = (uint32_t)faults_below(f, 60);
         net_sim_disturb(s->world->net, &frames);
     }
+    if (faults_below(f, 3) == 0) {
+        net_sim_split(s->world->net);
+    }
     if (faults_below(f, 8) == 0) {
         world_set_level(s->world, LEVEL_BEFORE);
         for (uint32_t i = 1; i <= s->world->node_count; i++) {

@@ -49,6 +49,7 @@ struct net_sim {
     bool cut[WIRE_NODES_MAX][WIRE_NODES_MAX];
     uint64_t rtt_us;
     bool calm;
+    bool splits;
     uint64_t away_ms[WIRE_NODES_MAX];
     uint64_t bytes_per_s[WIRE_NODES_MAX]; /* 0: any number */
     uint64_t frames[WIRE_NODES_MAX][WIRE_NODES_MAX][FRAME_KINDS];
@@ -77,6 +78,11 @@ void net_sim_free(struct net_sim *n)
 void net_sim_calm(struct net_sim *n)
 {
     n->calm = true;
+}
+
+void net_sim_split(struct net_sim *n)
+{
+    n->splits = true;
 }
 
 uint64_t net_sim_delay(struct net_sim *n)
@@ -162,6 +168,29 @@ static void end_lose_input(struct end *e)
     }
 }
 
+/* Data is taken. */
+static void end_push_bytes(struct end *to, struct buf *data)
+{
+    struct segment *s = mem_zalloc(1, sizeof *s);
+    ensure(s != NULL);
+    s->bytes = *data;
+    *data = (struct buf){0};
+    end_push(to, s);
+}
+
+static void end_push_pieces(struct end *to, struct buf *data)
+{
+    struct net_sim *n = to->net;
+    while (n->splits && data->len > 1 && rng_below(&n->rng, 3) == 0) {
+        struct buf piece = {0};
+        buf_put(&piece, slice_of(data->data, 1 + rng_below(&n->rng, data->len - 1)));
+        ensure(buf_ok(&piece));
+        buf_consume(data, piece.len);
+        end_push_bytes(to, &piece);
+    }
+    end_push_bytes(to, data);
+}
+
 static void end_write(struct stream *stream, struct buf *data)
 {
     struct end *e = CONTAINER(stream, struct end, stream);
@@ -183,12 +212,8 @@ static void end_write(struct stream *stream, struct buf *data)
         buf_fini(data);
         return;
     }
-    struct segment *s = mem_zalloc(1, sizeof *s);
-    ensure(s != NULL);
-    s->bytes = *data;
-    *data = (struct buf){0};
-    end_count(e, s->bytes.len, 0);
-    end_push(e->other, s);
+    end_count(e, data->len, 0);
+    end_push_pieces(e->other, data);
 }
 
 static void end_pause(struct stream *stream, bool paused)

@@ -58,6 +58,9 @@ uint64_t net_sim_delay(struct net_sim *n);
 /* From now on that is always the same, 1. */
 void net_sim_calm(struct net_sim *n);
 
+/* From now on a write may arrive in pieces, and anything may happen between two of them. */
+void net_sim_split(struct net_sim *n);
+
 /* From now on everything to and from that node takes so much longer. */
 void net_sim_move(struct net_sim *n, uint32_t node, uint64_t ms);
 
