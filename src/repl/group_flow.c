@@ -255,11 +255,24 @@ uint64_t group_flow_before(const struct group *g, uint64_t to)
     return p != NULL && flow_counts(g, p) ? p->rewound_to : match;
 }
 
+static bool flow_has_more(const struct group *g, const struct peer *p)
+{
+    return !p->held && flow_counts(g, p) && p->want > p->sent;
+}
+
+bool group_flow_is_barred(const struct group *g, const struct peer *p)
+{
+    return p->sent < g->log.stripped && flow_has_more(g, p);
+}
+
 bool group_flow_is_even(struct group *g, uint64_t to, uint64_t index)
 {
     const struct peer *p = group_peer(g, to);
     bool counts = flow_counts(g, p);
-    return p->held ? counts && index <= p->sent : !counts || p->want == p->sent;
+    if (p->held) {
+        return counts && index <= p->sent;
+    }
+    return !counts || p->want == p->sent || group_flow_is_barred(g, p);
 }
 
 /* One part of what a peer shall have: as many entries as lie together and fit a message. */
@@ -284,11 +297,6 @@ static void flow_part(struct group *g, struct peer *p, struct message *m)
     m->append.n = (uint32_t)part;
     p->sent += part;
     p->sent_term = entries[part - 1].term;
-}
-
-static bool flow_has_more(const struct group *g, const struct peer *p)
-{
-    return !p->held && flow_counts(g, p) && p->want > p->sent;
 }
 
 bool group_flow_next(struct group *g, struct message *m)
@@ -353,7 +361,7 @@ bool group_lacks(const struct group *g)
     bool lacks = g->needs_newer;
     bool stripped = g->log.stripped > g->log.base;
     for (size_t i = 0; stripped && i < REPLICAS_MAX && g->peers[i].id != 0; i++) {
-        lacks = lacks || (flow_has_more(g, &g->peers[i]) && g->peers[i].sent < g->log.stripped);
+        lacks = lacks || group_flow_is_barred(g, &g->peers[i]);
     }
     return lacks;
 }

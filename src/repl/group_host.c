@@ -98,14 +98,29 @@ static void group_offer(struct group *g, const struct message *m)
     group_queue_empty(g, m->to, m->term, index, index);
 }
 
+/* A peer that is thought to lack what was stripped may have it: a late rejection (G16) or the hint of a
+ * conflict (B17) sends the library further back than need be. So once per heartbeat it is asked, for a leader
+ * with a full disk writes no snapshot, and could hand over to nobody. */
+static void group_ask_beyond_stripped(struct group *g, const struct message *m)
+{
+    struct peer *peer = group_peer(g, m->to);
+    if (group_flow_is_barred(g, peer) && g->now >= peer->ask_ms) {
+        peer->ask_ms = g->now + g->heartbeat_ms;
+        group_queue_empty(g, m->to, m->term, g->log.stripped, g->log.stripped);
+    }
+}
+
 static void group_core_send(void *ctx, const struct message *m)
 {
     struct group *g = ctx;
     struct message out = *m;
     if (m->kind == MESSAGE_SNAPSHOT) {
         group_offer(g, m);
-    } else if (m->kind != MESSAGE_APPEND || group_flow_append(g, &out)) {
+    } else if (m->kind != MESSAGE_APPEND) {
+        group_queue(g, m);
+    } else if (group_flow_append(g, &out)) {
         group_queue(g, &out);
+        group_ask_beyond_stripped(g, m);
     }
 }
 

@@ -31,6 +31,7 @@ struct peer {
     uint64_t heard_ms;   /* when it last said something */
     uint64_t spoken_ms;  /* when it was last sent an empty append */
     uint64_t offer_ms;   /* when it may be offered a snapshot again */
+    uint64_t ask_ms;     /* when it may be asked again whether it has what was stripped */
     uint64_t term;       /* in which the following counts; 0: nothing is known of what it was sent */
     uint64_t sent;       /* entries up to here are on their way to it, or there, */
     uint64_t sent_term;  /* the last of them of this term, */
@@ -138,6 +139,9 @@ uint64_t group_flow_before(const struct group *g, uint64_t to);
  * are entries to go before it: it would be rejected, and all of them sent again. A held peer, which gets no
  * entries that could tell, is asked for what it was sent: that may have been lost without a word. */
 bool group_flow_is_even(struct group *g, uint64_t to, uint64_t index);
+
+/* The next entries that it shall have were stripped. */
+bool group_flow_is_barred(const struct group *g, const struct peer *p);
 
 /* The next entries for any peer whose way is free, as part of one append; false: none. */
 bool group_flow_next(struct group *g, struct message *m);

@@ -121,6 +121,42 @@ START_TEST(a_member_that_was_still_storing_what_is_stripped_needs_no_snapshot)
 }
 END_TEST
 
+/* A late answer to an append of an earlier term (G16) reads as that of an empty log, and sends the leader
+ * back: to its beginning, or to its snapshot. With a full disk it could never write another. */
+START_TEST(a_member_that_has_more_than_it_said_needs_no_snapshot)
+{
+    struct cluster *c = cluster_new(3);
+    uint64_t leader = cluster_elect(c);
+    uint64_t member = follower_of(leader);
+    uint64_t heir = 6 - leader - member;
+    ck_assert_int_eq(cluster_propose(c, leader, "before", 50), DKV_OK);
+    cluster_run(c, 200);
+    ck_assert(_i == 0 || cluster_snapshot(c, heir, 0));
+    ck_assert_int_eq(cluster_propose(c, leader, "after", 50), DKV_OK);
+    cluster_run(c, 200);
+    group_strip(c->nodes[heir].group, 10);
+    c->nodes[member].cut = true;
+    ck_assert_int_eq(group_transfer(c->nodes[leader].group, c->now, heir), DKV_OK);
+    cluster_drain(c, leader);
+    cluster_run(c, 200);
+    ck_assert_int_eq(cluster_status(c, heir).role, ROLE_LEADER);
+
+    struct message late = {.kind = MESSAGE_APPEND_RESULT,
+                           .group = CLUSTER_GROUP,
+                           .from = member,
+                           .to = heir,
+                           .term = cluster_status(c, heir).term,
+                           .append_result = {.rejected = cluster_status(c, member).last}};
+    group_receive(c->nodes[heir].group, c->now, &late);
+    cluster_drain(c, heir);
+    c->nodes[member].cut = false;
+    cluster_run(c, 1000);
+    check_alike(c, member, heir);
+    ck_assert_uint_eq(c->nodes[member].installed, 0);
+    cluster_free(c);
+}
+END_TEST
+
 /* The member could not go on from there. */
 START_TEST(a_snapshot_behind_which_entries_were_stripped_is_not_offered_but_a_newer_one)
 {
@@ -642,6 +678,7 @@ Suite *group_snapshot_suite(void)
     tcase_add_test(t, a_member_left_behind_by_the_log_catches_up_with_a_snapshot);
     tcase_add_test(t, what_was_stripped_reaches_a_member_as_a_snapshot);
     tcase_add_test(t, a_member_that_was_still_storing_what_is_stripped_needs_no_snapshot);
+    tcase_add_loop_test(t, a_member_that_has_more_than_it_said_needs_no_snapshot, 0, 2);
     tcase_add_test(t, a_snapshot_behind_which_entries_were_stripped_is_not_offered_but_a_newer_one);
     tcase_add_test(t, the_file_that_is_offered_is_the_one_installed_or_written_once_more);
     tcase_add_test(t, a_leader_strips_nothing_that_a_member_needs_behind_a_snapshot);
