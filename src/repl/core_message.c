@@ -39,21 +39,20 @@ void core_step_message(struct core *c, struct raft_message *raw, const struct ca
 
 /* G16 (B0): the library's answer to a message of an old term can read as the acknowledgement of entries that
  * this replica does not have, and then acknowledged data is lost. Answer here: rejected, in the current term,
- * so that the old leader steps down. */
+ * so that the old leader steps down. It may lead this term, too: so no index is named. */
 bool guard_stale_term(struct core *c, const struct message *m)
 {
     uint64_t term = raft_current_term(&c->raft);
     if (!core_guarded(c, GUARD_STALE_TERM) || m->term >= term) {
         return false;
     }
-    uint64_t prev = m->kind == MESSAGE_APPEND ? m->append.prev_index : 0;
     struct message reply = {
         .kind = MESSAGE_APPEND_RESULT,
         .group = c->config.group,
         .from = c->config.self,
         .to = m->from,
         .term = term,
-        .append_result = {.rejected = prev != 0 ? prev : 1},
+        .append_result = {.rejected = MESSAGE_OLD_TERM},
     };
     c->config.host.on_send(c->config.host.ctx, &reply);
     return true;
@@ -215,9 +214,15 @@ static bool guard_phantom(const struct core *c, const struct message *m)
            m->term == raft_current_term(&c->raft) && m->append_result.last_index > core_last(c);
 }
 
+/* The answer of guard_stale_term(), and its term is known by now. */
+static bool guard_known_term(const struct core *c, const struct message *m)
+{
+    return m->append_result.rejected == MESSAGE_OLD_TERM && m->term <= raft_current_term(&c->raft);
+}
+
 static void core_receive_append_result(struct core *c, const struct message *m)
 {
-    if (guard_stale_rejection(c, m) || guard_phantom(c, m)) {
+    if (guard_stale_rejection(c, m) || guard_phantom(c, m) || guard_known_term(c, m)) {
         core_drop(c, m, "stale result");
         return;
     }

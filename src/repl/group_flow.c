@@ -51,8 +51,8 @@ struct peer *group_peer(struct group *g, uint64_t id)
 }
 
 /* Does that rejection say that the follower lacks what it has acknowledged? Appends of an earlier leadership
- * may trickle in for long after this one's heartbeats have overtaken them. They are rejected in this term,
- * too, but without a word about the log (G16). */
+ * may trickle in for long after this one's heartbeats have overtaken them. An older program rejects them with
+ * their index and no hint, not as MESSAGE_OLD_TERM. */
 static bool flow_denies(const struct message *m, uint64_t match)
 {
     uint64_t rejected = m->append_result.rejected;
@@ -73,7 +73,7 @@ void group_note_heard(struct group *g, const struct message *m)
     uint64_t match = 0;
     peer->heard = true;
     peer->heard_ms = g->now;
-    if (m->kind != MESSAGE_APPEND_RESULT) {
+    if (m->kind != MESSAGE_APPEND_RESULT || m->append_result.rejected == MESSAGE_OLD_TERM) {
         return;
     }
     bool rejects = m->append_result.rejected != 0;

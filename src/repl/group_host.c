@@ -98,9 +98,9 @@ static void group_offer(struct group *g, const struct message *m)
     group_queue_empty(g, m->to, m->term, index, index);
 }
 
-/* A peer that is thought to lack what was stripped may have it: a late rejection (G16) or the hint of a
- * conflict (B17) sends the library further back than need be. So once per heartbeat it is asked, for a leader
- * with a full disk writes no snapshot, and could hand over to nobody. */
+/* A peer that is thought to lack what was stripped may have it: the hint of a rejection can send the library
+ * further back than need be (B17). So once per heartbeat it is asked: else a leader with a full disk, which
+ * writes no snapshot, could neither commit nor hand over. */
 static void group_ask_beyond_stripped(struct group *g, const struct message *m)
 {
     struct peer *peer = group_peer(g, m->to);

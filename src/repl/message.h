@@ -20,6 +20,9 @@ enum message_kind {
 
 #define MESSAGE_FILE_MAX 64u /* of a description of a snapshot's file */
 
+/* Rejected in place of an index: the term was over. That says nothing of any log. */
+#define MESSAGE_OLD_TERM UINT64_MAX
+
 struct message {
     enum message_kind kind;
     uint32_t group;

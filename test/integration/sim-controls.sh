@@ -34,4 +34,5 @@ is_found_without cursor 'rule (page|session|bound) is broken'
 is_found_without ttl 'rule (page|session|bound|ttl) is broken'
 seeds=20 is_found_without detour 'has served no (cursor of a watch|event)' --lasting 'one link'
 expect 0 "$BIN/dkv-sim" --seed 1 --count "$seeds"
+expect 0 "$BIN/dkv-sim" --seed 1 --count "$seeds" --lasting 'one link'
 [[ $OUT =~ probes=[1-9] ]] || fail "no fault lasted, or nobody asked meanwhile: $OUT"

@@ -290,10 +290,36 @@ START_TEST(a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothin
         .kind = MESSAGE_APPEND_RESULT, .from = slow, .to = leader, .term = cluster_status(c, leader).term};
     c->nodes[slow].cut = true;
     for (uint64_t index = 2; index < 100; index++) {
-        m.append_result.rejected = index; /* as guard_stale_term() answers */
+        m.append_result.rejected = index; /* as an older program answers */
         group_receive(g, c->now, &m);
         cluster_run(c, 100);
         ck_assert(!group_has_forgotten(g, slow));
+    }
+    cluster_free(c);
+}
+END_TEST
+
+/* The same, of heartbeats that speak of just what it has acknowledged since. */
+START_TEST(the_answer_to_an_append_of_a_former_term_tells_nothing_of_the_log)
+{
+    uint64_t leader;
+    uint64_t slow;
+    struct cluster *c = flow_cluster(&leader, &slow);
+    flow_work(c, leader, 10, 100);
+    cluster_run(c, 500);
+    struct group_status s = cluster_status(c, leader);
+    struct message old = {.kind = MESSAGE_APPEND,
+                          .group = CLUSTER_GROUP,
+                          .from = leader,
+                          .to = slow,
+                          .term = s.term - 1,
+                          .append = {.prev_index = s.last, .prev_term = s.term - 1}};
+    c->nodes[slow].late_ms = 20000;
+    for (unsigned i = 0; i < 100; i++) {
+        group_receive(c->nodes[slow].group, c->now, &old);
+        cluster_drain(c, slow);
+        cluster_run(c, 100);
+        ck_assert(!group_has_forgotten(c->nodes[leader].group, slow));
     }
     cluster_free(c);
 }
@@ -429,6 +455,7 @@ Suite *group_flow_suite(void)
     tcase_add_loop_test(t, a_leader_knows_a_follower_that_lost_what_it_had_acknowledged, 0, 2);
     tcase_add_test(t, a_follower_whose_late_rejections_come_in_a_burst_has_forgotten_nothing);
     tcase_add_test(t, a_follower_that_rejects_appends_of_a_former_term_has_forgotten_nothing);
+    tcase_add_test(t, the_answer_to_an_append_of_a_former_term_tells_nothing_of_the_log);
     tcase_add_test(t, a_follower_whose_disk_is_slow_to_install_a_snapshot_has_forgotten_nothing);
     tcase_add_test(t, an_entry_leaves_at_once_however_long_it_was_quiet_while_a_member_is_away);
     tcase_add_test(t, a_peer_that_takes_no_entries_is_not_flooded_with_them);

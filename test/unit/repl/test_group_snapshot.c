@@ -121,8 +121,8 @@ START_TEST(a_member_that_was_still_storing_what_is_stripped_needs_no_snapshot)
 }
 END_TEST
 
-/* A late answer to an append of an earlier term (G16) reads as that of an empty log, and sends the leader
- * back: to its beginning, or to its snapshot. With a full disk it could never write another. */
+/* A hint that is far too low sends the leader back: to its beginning, or to its snapshot. With a full disk it
+ * could never write another. */
 START_TEST(a_member_that_has_more_than_it_said_needs_no_snapshot)
 {
     struct cluster *c = cluster_new(3);
