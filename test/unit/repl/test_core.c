@@ -309,6 +309,20 @@ START_TEST(an_append_of_an_old_term_is_never_acknowledged) /* G16, B0 */
 }
 END_TEST
 
+START_TEST(a_leader_does_not_go_back_for_the_answer_to_its_former_term) /* G16 */
+{
+    struct bench b;
+    bench_start(&b, 1, 1, "1V2V3V", 0);
+    lead(&b);
+    answer(&b, 2, 0, b.log.last);
+    ck_assert_int_eq(submit(&b, 5), DKV_OK);
+    b.sent_n = 0;
+    answer(&b, 2, MESSAGE_OLD_TERM, 0);
+    ck_assert_uint_eq(b.sent_n, 0);
+    bench_end(&b);
+}
+END_TEST
+
 static bool phantom_commits(uint32_t guards_off)
 {
     struct bench b;
@@ -619,6 +633,7 @@ static TCase *guards_case(void)
     tcase_add_test(t, a_standby_forgets_a_leader_it_has_not_heard_of);
     tcase_add_test(t, a_follower_that_still_stores_does_not_name_a_silent_leader);
     tcase_add_test(t, an_append_of_an_old_term_is_never_acknowledged);
+    tcase_add_test(t, a_leader_does_not_go_back_for_the_answer_to_its_former_term);
     tcase_add_test(t, nothing_commits_on_the_word_of_a_phantom);
     tcase_add_test(t, a_sole_voter_starts_in_a_new_term);
     tcase_add_test(t, the_timer_never_spins);
