@@ -11,7 +11,7 @@ clock_begin
 cluster_start
 
 # Half of what clocks may differ: half a second too late without a margin, and as much too early with it. Only its greeting
-# and its question for the lock get out.
+# and its question for the lock get out. The sleep is no wait: a command that outlasts the lease.
 ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 clock_run_at 0.95 strace -o /dev/null -e inject=sendto:error=ENETUNREACH:when=3+ \
     "$BIN/dkvctl" -e "$ENDPOINTS" lock job --ttl 10s -- sh -c 'echo $$ >"$0"; exec sleep 100' "$DIR/job" &
 holder=$!

@@ -12,15 +12,12 @@ clock_begin() {
 
 clock_set() { echo "$2" >"$DIR/clock.$1"; } # NAME OFFSET
 
-clock_run_at() { # RATE COMMAND...
-    export LD_PRELOAD=$CLOCK_LIBRARY FAKETIME="+0 x$1" ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0
-    exec "${@:2}"
-}
+clock_exec() { LD_PRELOAD=$CLOCK_LIBRARY ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 exec "$@"; } # COMMAND...
+
+clock_run_at() { FAKETIME="+0 x$1" clock_exec "${@:2}"; } # RATE COMMAND...
 
 # The monotonic clocks are left alone: those do not jump when somebody sets the time.
 node_exec() { # NAME COMMAND...
     [[ -e $DIR/clock.$1 ]] || clock_set "$1" +0
-    export LD_PRELOAD=$CLOCK_LIBRARY FAKETIME_TIMESTAMP_FILE=$DIR/clock.$1 FAKETIME_NO_CACHE=1
-    export FAKETIME_DONT_FAKE_MONOTONIC=1 ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0
-    exec "${@:2}"
+    FAKETIME_TIMESTAMP_FILE=$DIR/clock.$1 FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 clock_exec "${@:2}"
 }

@@ -404,7 +404,7 @@ START_TEST(an_idempotency_key_is_the_same_identity_on_every_machine)
     q.id = (struct write_id){.sequence = 1, .lowest_unanswered = 1};
     memcpy(q.id.client, "\xd8\x79\xd3\x9c\x67\x58\xac\x2a\x53\xa8\x78\xb5\x71\x82\xdd\xd3",
            sizeof q.id.client);
-    q.until = w->now_ms + w->hosts[1].clock_ms + WRITE_LIFE_MS;
+    q.until = world_clock(&w->hosts[1]) + WRITE_LIFE_MS;
     struct asked a;
     ask(w, 1, &q, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);

@@ -237,7 +237,7 @@ START_TEST(each_shard_applies_its_part_of_an_mput_once_however_often_it_comes)
                         .value = buf_slice(&body),
                         .id = {.client = {7}, .sequence = 1, .lowest_unanswered = 1}};
     for (uint32_t node = 1; node <= 5; node++) {
-        q.until = w->now_ms + w->hosts[node].clock_ms + 30000;
+        q.until = world_clock(&w->hosts[node]) + 30000;
         ck_assert_str_eq(say(w, node, &q, &s), "then . . . . .");
         ck_assert(s.repeated == (node > 1));
         for (const char *key = "abcde"; *key != '\0'; key++) {

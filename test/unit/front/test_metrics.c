@@ -184,7 +184,7 @@ static void do_put_twice(void)
 {
     struct request q = put(key(), "value");
     q.id = (struct write_id){.client = "0123456789abcde", .sequence = 1, .lowest_unanswered = 1};
-    q.until = world->now_ms + world->hosts[here].clock_ms + 20000;
+    q.until = world_clock(&world->hosts[here]) + 20000;
     send(&q);
     send(&q);
 }

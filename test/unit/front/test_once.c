@@ -16,7 +16,7 @@ static struct request count(struct world *w, uint32_t node, uint64_t sequence)
 {
     struct request q = {.op = OP_INCR, .key = slice_str("visits"), .delta = 1};
     q.id = (struct write_id){.client = "a client", .sequence = sequence, .lowest_unanswered = 1};
-    q.until = w->now_ms + w->hosts[node].clock_ms + WRITE_LIFE_MS;
+    q.until = world_clock(&w->hosts[node]) + WRITE_LIFE_MS;
     return q;
 }
 
@@ -159,8 +159,7 @@ START_TEST(no_log_time_is_told_that_a_change_of_leader_would_take_back_by_much)
     for (uint32_t node = 1; node <= 3; node++) {
         struct replica *r = node_replica(w->hosts[node].node, 1);
         uint64_t in_log = state_log_time(replica_state(r));
-        ck_assert_uint_le(replica_log_time(r, w->now_ms + w->hosts[node].clock_ms),
-                          in_log + LOG_TIME_AHEAD_MS);
+        ck_assert_uint_le(replica_log_time(r, world_clock(&w->hosts[node])), in_log + LOG_TIME_AHEAD_MS);
     }
     world_free(w);
 }
@@ -491,7 +490,7 @@ static void fill_answers(struct world *w)
         struct asked a;
         q.id = (struct write_id){.client = "client", .sequence = 1, .lowest_unanswered = 1};
         q.id.client[15] = (uint8_t)i;
-        q.until = w->now_ms + w->hosts[1].clock_ms + WRITE_LIFE_MS;
+        q.until = world_clock(&w->hosts[1]) + WRITE_LIFE_MS;
         ask(w, 1, &q, &a);
         ck_assert(a.reply.err == DKV_OK || a.reply.err == DKV_LIMIT);
     }
