@@ -3,7 +3,6 @@
 
 #include "base/deadline.h"
 #include "front/admit.h"
-#include "front/explain.h"
 #include "front/router_internal.h"
 #include "proto/shard_view.h"
 
@@ -25,17 +24,6 @@ static bool leaders_leads(const struct router_call *call)
     return replica != NULL && replica_status(replica)->role == ROLE_LEADER;
 }
 
-/* Busy: a node that has passed it on for a part of its time is to ask again. */
-static void leaders_fail_busy(struct router_call *call, const char *why)
-{
-    struct node *n = call->router->config.node;
-    struct buf text = {0};
-    buf_put_text(&text, why);
-    explain_missing(n, map_shard(node_map(n), call->shard), &text);
-    router_answer(call, &(struct reply){.err = DKV_UNAVAILABLE, .detail = buf_slice(&text), .busy = true});
-    buf_fini(&text);
-}
-
 /* The leader here has begun to hand over: how far is it? */
 static void leaders_follow_transfer(struct router_call *call, uint32_t to)
 {
@@ -46,10 +34,10 @@ static void leaders_follow_transfer(struct router_call *call, uint32_t to)
     if ((leader == 0 || goes_on) && router_now(call->router) < call->deadline_ms) {
         router_wait(call);
     } else if (goes_on) {
-        leaders_fail_busy(call,
-                          "the hand-over is still under way: over a full link it needs a longer timeout");
+        router_fail_busy(call,
+                         "the hand-over is still under way: over a full link it needs a longer timeout");
     } else if (leader == 0) {
-        leaders_fail_busy(call, "the leader has stepped down, and no new one is known yet");
+        router_fail_busy(call, "the leader has stepped down, and no new one is known yet");
     } else if (leader == to || (to == 0 && leader != node_self(n))) {
         router_answer(call, &reply);
     } else {

@@ -178,13 +178,24 @@ void router_take_turn(struct router_call *call, void (*go)(struct router_call *c
     list_push(looks ? &r->looks : &r->pages, &call->link);
 }
 
-void router_fail_unavailable(struct router_call *call, const char *what)
+static void router_fail_missing(struct router_call *call, const char *what, bool busy)
 {
     struct node *n = router_node(call->router);
     struct buf why = {0};
     buf_put_text(&why, what);
     explain_missing(n, map_shard(node_map(n), call->shard), &why);
-    admit_refuse(call, DKV_UNAVAILABLE, &why);
+    router_answer(call, &(struct reply){.err = DKV_UNAVAILABLE, .detail = buf_slice(&why), .busy = busy});
+    buf_fini(&why);
+}
+
+void router_fail_unavailable(struct router_call *call, const char *what)
+{
+    router_fail_missing(call, what, false);
+}
+
+void router_fail_busy(struct router_call *call, const char *what)
+{
+    router_fail_missing(call, what, true);
 }
 
 void router_fail_leaderless(struct router_call *call)

@@ -76,7 +76,10 @@ void router_take_turn(struct router_call *call, void (*go)(struct router_call *c
 /* Not applied, for good: the answer says what, and which of the shard's nodes are missing. */
 void router_fail_unavailable(struct router_call *call, const char *what);
 
-/* The same for want of a leader. */
+/* The same, of a node that is only slow: one that has passed the call on for a part of its time asks again. */
+void router_fail_busy(struct router_call *call, const char *what);
+
+/* Not applied, for good, for want of a leader. */
 void router_fail_leaderless(struct router_call *call);
 
 /* Not applied, so far: look again soon, unless patience is at its end. */

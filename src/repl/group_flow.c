@@ -359,7 +359,7 @@ void group_end_fetches(struct group *g, uint64_t index)
 bool group_lacks(const struct group *g)
 {
     bool lacks = g->needs_newer;
-    bool stripped = g->log.stripped > g->log.base;
+    bool stripped = g->log.stripped > g->log.base; /* else a snapshot has all that was */
     for (size_t i = 0; stripped && i < REPLICAS_MAX && g->peers[i].id != 0; i++) {
         lacks = lacks || group_flow_is_barred(g, &g->peers[i]);
     }
