@@ -48,6 +48,11 @@ bool pace_is_slow(const struct pace *p, uint64_t now_ms)
     return now_ms < p->slow_until_ms;
 }
 
+bool pace_was_slow_lately(const struct pace *p, uint64_t now_ms)
+{
+    return pace_is_slow(p, now_ms + PACE_HOLD_MS / 2);
+}
+
 uint64_t pace_deadline(const struct pace *p, uint64_t limit_ms)
 {
     return p->write == 0 ? UINT64_MAX : p->turn_ms + pace_step(limit_ms);

@@ -49,6 +49,9 @@ struct pace {
 void pace_turn(struct pace *p, uint64_t write, uint64_t now_ms, uint64_t limit_ms);
 bool pace_is_slow(const struct pace *p, uint64_t now_ms);
 
+/* It is slow, and in the first half of the time for which that stands. */
+bool pace_was_slow_lately(const struct pace *p, uint64_t now_ms);
+
 /* When pace_turn() wants to be called next; UINT64_MAX: no need. */
 uint64_t pace_deadline(const struct pace *p, uint64_t limit_ms);
 

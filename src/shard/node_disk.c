@@ -404,14 +404,17 @@ bool node_disk_leave(struct node *n, struct seat *seat, uint64_t heirs, const ch
 
 /* A slow disk keeps a leadership unless a majority of the voters are well: else every write waits for a slow
  * one whoever leads, and so does the election of another leader. But slow ones are better than one that is
- * full, or that hangs if they can elect without it. */
+ * full, or that hangs if they can elect without it. One that has long been quick again keeps it, too: where
+ * all were slow together, the last to count as well is no worse than the others. */
 static void disk_hand_over(struct node *n, struct seat *seat, uint64_t now_ms)
 {
     struct disk_voters voters = node_disk_voters(n, seat, now_ms);
     bool is_full = n->health.health == DISK_FULL;
     bool hangs = node_disk_waited_ms(n) >= DISK_HANG_TIMEOUTS * n->config.election_ms;
     bool must_leave = is_full || (hangs && nodeset_count(voters.storing) > voters.all / 2);
-    bool may_leave = must_leave || nodeset_count(voters.well) > voters.all / 2;
+    bool is_worse =
+        pace_was_slow_lately(&n->health.pace, now_ms) && nodeset_count(voters.well) > voters.all / 2;
+    bool may_leave = must_leave || is_worse;
     const char *why = is_full ? "its disk is full" : "its disk is slow";
     uint64_t electable = node_disk_reaching(n, &voters, voters.all / 2 + 1);
     if (may_leave && !node_disk_leave(n, seat, voters.well & electable, why) && must_leave) {

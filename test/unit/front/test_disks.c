@@ -473,6 +473,37 @@ START_TEST(leaders_leave_a_slow_disk_and_do_not_come_back_at_once)
 }
 END_TEST
 
+static void put_for(uint32_t node, uint64_t ms)
+{
+    for (uint64_t end = world->now_ms + ms; world->now_ms < end;) {
+        put_at(world, node);
+        pass_ms(world, 100);
+    }
+}
+
+/* As on shared storage. The leader's is the last to recover: by a moment, or by much. */
+START_TEST(after_all_disks_were_slow_a_leader_leaves_only_one_that_still_is)
+{
+    const bool still_is = _i == 1;
+    begin(3, 0);
+    uint32_t leader = world_leader(world, SHARD);
+    uint64_t term = replica_status(world_replica(world, leader, SHARD))->term;
+    for (uint32_t i = 1; i <= 3; i++) {
+        world->hosts[i].write_ms = WORLD_ELECTION_MS * 3 / 4;
+    }
+    put_for(leader, 2000);
+    for (uint32_t i = 1; i <= 3; i++) {
+        ck_assert(node_disk_health(world->hosts[i].node) == DISK_SLOW);
+        world->hosts[i].write_ms = i == leader ? world->hosts[i].write_ms : 0;
+    }
+    put_for(leader, still_is ? PACE_HOLD_MS : 2 * DISK_ASK_MS);
+    world->hosts[leader].write_ms = 0;
+    put_for(leader, PACE_HOLD_MS + BALANCE_SETTLE_MS + 2000);
+    ck_assert_uint_eq(world_leader(world, SHARD), leader);
+    ck_assert_uint_eq(replica_status(world_replica(world, leader, SHARD))->term, term + (still_is ? 2 : 0));
+}
+END_TEST
+
 START_TEST(a_follower_with_a_slow_disk_is_sent_no_more_than_it_takes_and_catches_up)
 {
     struct asked a;
@@ -749,6 +780,7 @@ Suite *disks_suite(void)
     tcase_add_test(t, a_follower_without_room_goes_on_voting_and_catches_up_when_it_has_room);
     tcase_add_test(t, session_reads_do_not_wait_for_a_follower_that_is_known_to_be_far_behind);
     tcase_add_test(t, leaders_leave_a_slow_disk_and_do_not_come_back_at_once);
+    tcase_add_loop_test(t, after_all_disks_were_slow_a_leader_leaves_only_one_that_still_is, 0, 2);
     tcase_add_test(t, a_follower_with_a_slow_disk_is_sent_no_more_than_it_takes_and_catches_up);
     tcase_add_test(t, a_busy_shard_leaves_others_their_share_of_a_slow_disk);
     tcase_add_loop_test(t, a_leader_whose_disk_is_behind_the_others_takes_snapshots, 0, 10);
