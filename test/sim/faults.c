@@ -1,6 +1,7 @@
 /* faults.c - what goes wrong, chosen anew at each moment by the seed. */
 #include "sim/faults_internal.h"
 
+#include "base/limits.h"
 #include "base/mem.h"
 #include "sim/flip.h"
 #include "sim/oracle.h"
@@ -22,6 +23,9 @@ typedef unsigned long long ull;
 #define FULL_ROOM        (64u << 10)
 #define CLOCK_MS         1000000u /* clocks of nodes differ by up to that */
 #define FOUNDING_MS      200u
+#define LATE_MS          10000u
+#define TIMEOUTS_MAX     3u /* of the world: the longest election timeout */
+#define HEARTBEAT_MS_MIN 5u
 #define LEVEL_BEFORE     2u
 
 /* ---- the network -------------------------------------------------------------------------------------- */
@@ -297,6 +301,26 @@ static void fault_flip(struct faults *f)
     flip_any(f->sim, shard, faults_any_node(f));
 }
 
+/* bytes: --max-memory; 0: none. */
+static void faults_limit_memory(const struct host *h, uint64_t bytes)
+{
+    if (h->up) {
+        router_set_limits(h->router, &(struct router_limits){.memory = bytes});
+    }
+}
+
+/* Some nodes may hold a little more or less than they do, until this comes again or they restart. */
+static void fault_tight(struct faults *f)
+{
+    for (uint32_t i = 1; i <= f->sim->world->node_count; i++) {
+        const struct host *h = &f->sim->world->hosts[i];
+        bool is_tight = h->up && faults_below(f, 2) == 0;
+        uint64_t bytes = is_tight ? 1 + router_memory(h->router) * (50 + faults_below(f, 150)) / 100 : 0;
+        faults_limit_memory(h, bytes);
+        sim_trace(f->sim, "--max-memory of n%u is %llu", i, (ull)bytes);
+    }
+}
+
 /* ---- which and when ----------------------------------------------------------------------------------- */
 
 static const struct {
@@ -309,6 +333,7 @@ static const struct {
     {fault_snapshot, 3},    {fault_balance, 1}, {fault_flip, 3},      {fault_pause_many, 1},
     {fault_slow_some, 2},   {fault_look, 3},    {fault_full_many, 1}, {loss_unmount, 2},
     {fault_drop, 3},        {fault_narrow, 1},  {fault_sleep, 2},     {fault_cut_clients, 2},
+    {fault_tight, 2},
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
@@ -385,12 +410,34 @@ void faults_down(struct faults *f, uint32_t node)
     faults_check_end(f, h);
 }
 
-/* Nobody compares clocks, nor those of two lives. */
-void faults_set_clock(struct faults *f, uint32_t node)
+/* Before a start. Nobody compares clocks, nor those of two lives; and timings are changed node by node, as
+ * far as dkvctl health allows. */
+static void faults_set_times(struct faults *f, struct host *h)
 {
-    struct host *h = &f->sim->world->hosts[node];
     h->clock_ms = faults_below(f, CLOCK_MS);
     h->gains = h->clock_ms % 2 == 0 ? f->sim->skew : 0;
+    if (f->has_unlike_timings) {
+        uint32_t beyond_ms = WORLD_ELECTION_MS / (ELECTION_HEARTBEATS + 1);
+        h->timing.election_ms = WORLD_ELECTION_MS * (1 + (uint32_t)faults_below(f, TIMEOUTS_MAX));
+        h->timing.heartbeat_ms = HEARTBEAT_MS_MIN + (uint32_t)faults_below(f, beyond_ms - HEARTBEAT_MS_MIN);
+        sim_trace(f->sim, "n%u has an election timeout of %u ms, and heartbeats of %u", h->id,
+                  h->timing.election_ms, h->timing.heartbeat_ms);
+    }
+}
+
+void faults_found(struct faults *f)
+{
+    struct world *w = f->sim->world;
+    bool some_are_late = faults_below(f, 8) == 0;
+    f->has_unlike_timings = faults_below(f, 8) == 0;
+    for (uint32_t i = 1; i <= w->node_count; i++) {
+        if (some_are_late && faults_below(f, 2) == 0) {
+            w->hosts[i].restart_ms = w->now_ms + faults_below(f, LATE_MS >> faults_below(f, 5));
+        } else {
+            faults_set_times(f, &w->hosts[i]);
+            world_start(w, i);
+        }
+    }
 }
 
 /* A program of an older version may come back as the new one. */
@@ -399,7 +446,7 @@ static void faults_start(struct faults *f, uint32_t node)
     struct world *w = f->sim->world;
     struct host *h = &w->hosts[node];
     h->level = f->healed || faults_below(f, 3) > 0 ? 0 : h->level;
-    faults_set_clock(f, node);
+    faults_set_times(f, h);
     sim_trace(f->sim, "start n%u%s", node, h->level != 0 ? " (an older version)" : "");
     world_start(w, node);
     if (!h->up) {
@@ -454,6 +501,7 @@ void faults_heal(struct faults *f)
         w->hosts[i].pause_until = w->hosts[i].wake_ms; /* its clock is set for the whole sleep */
         w->hosts[i].write_ms = 0;
         w->hosts[i].hangs = false;
+        faults_limit_memory(&w->hosts[i], 0);
     }
     sim_trace(f->sim, "healed");
 }

@@ -3,10 +3,10 @@
  * Every seed has a selection of its own of the faults below, so that each is also seen without the others:
  * cut, lossy, reset, half-open, narrow and slow networks, nodes that do not read, clients that are cut off;
  * slow, failing, full, lost and unmounted disks; crashes of the process and of the machine, stops in order,
- * pauses, sleep, fast clocks; leaders handed over, snapshots asked for, leaders balanced; programs of the
- * version before, restarted one by one as the new one. What ended is started again, a lost disk is told to
- * the cluster (member replace) and its node starts empty. In one seed of four that begins before the nodes
- * have met. */
+ * pauses, sleep, fast clocks, unlike timeouts, tight limits of memory; leaders handed over, snapshots asked
+ * for, leaders balanced; programs of the version before, restarted one by one as the new one. What ended is
+ * started again, a lost disk is told to the cluster (member replace) and its node starts empty. In one seed
+ * of four that begins before the nodes have met. */
 #ifndef DKV_TEST_SIM_FAULTS_H
 #define DKV_TEST_SIM_FAULTS_H
 
@@ -16,8 +16,9 @@
 struct faults *faults_new(struct sim *s);
 void faults_free(struct faults *f); /* NULL is fine */
 
-/* Before a node starts: its clock begins anywhere, and may gain all that the seed allows (skew of sim). */
-void faults_set_clock(struct faults *f, uint32_t node);
+/* Start the nodes for the first time; some may be late, and are left to faults_turn(). At each start a clock
+ * begins anywhere, and may gain all that the seed allows (skew of sim). */
+void faults_found(struct faults *f);
 
 /* Do what is due now. */
 void faults_turn(struct faults *f);

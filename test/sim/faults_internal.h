@@ -40,6 +40,7 @@ struct faults {
     uint64_t full_ms[WIRE_NODES_MAX]; /* by node: until when its disk is full; 0: it is not */
     uint32_t voted;                   /* bit i: the directory of node i has begun to vote */
     bool healed;
+    bool has_unlike_timings;
     struct loss losses[WIRE_NODES_MAX]; /* by node */
     uint32_t spoiled;                   /* bit i: node i keeps lasting[i] */
     struct lasting lasting[WIRE_NODES_MAX];

@@ -300,10 +300,7 @@ static void run_make(struct sim *s)
         net_sim_move(s->world->net, far, rng_below(&s->rng, FAR_MS) * 100 / (100 + s->skew));
     }
     sim_trace(s, "%u nodes, %u shards of %u replicas", nodes, shards, replicas);
-    for (uint32_t i = 1; i <= nodes; i++) {
-        faults_set_clock(s->faults, i);
-        world_start(s->world, i);
-    }
+    faults_found(s->faults);
 }
 
 void sim_run(const struct sim_options *options, struct sim_totals *totals)

@@ -273,6 +273,11 @@ static void host_turn(struct host *h)
 
 /* ---- life --------------------------------------------------------------------------------------------- */
 
+static uint32_t host_election_ms(const struct host *h)
+{
+    return h->timing.election_ms != 0 ? h->timing.election_ms : WORLD_ELECTION_MS;
+}
+
 static void host_fill_config(struct host *h, struct node_config *out)
 {
     struct world *w = h->world;
@@ -299,8 +304,8 @@ static void host_fill_config(struct host *h, struct node_config *out)
         .feature_level = h->level,
         .guards_off = w->guards_off,
         .tap = h->tap.start == NULL ? NULL : &h->tap,
-        .election_ms = WORLD_ELECTION_MS,
-        .heartbeat_ms = w->heartbeat_ms,
+        .election_ms = host_election_ms(h),
+        .heartbeat_ms = h->timing.heartbeat_ms != 0 ? h->timing.heartbeat_ms : w->heartbeat_ms,
         .seed = random[0],
         .boot = random[1],
         .client_address = h->address,
@@ -350,7 +355,7 @@ void world_start(struct world *w, uint32_t id)
         return;
     }
     struct router_config router = {.node = h->node,
-                                   .election_ms = WORLD_ELECTION_MS,
+                                   .election_ms = host_election_ms(h),
                                    .version = "sim",
                                    .ctx = h,
                                    .now_ms = host_now,
@@ -464,7 +469,7 @@ void world_kill(struct world *w, uint32_t id, bool power)
 void world_stop(struct world *w, uint32_t id)
 {
     ensure(w->hosts[id].up);
-    w->hosts[id].leave_ms = w->now_ms + WORLD_ELECTION_MS;
+    w->hosts[id].leave_ms = w->now_ms + host_election_ms(&w->hosts[id]);
 }
 
 void world_sleep(struct world *w, uint32_t id, uint64_t ms)

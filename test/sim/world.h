@@ -16,6 +16,12 @@
 #define WORLD_HEARTBEAT_MS 50u
 #define WORLD_HOST         "127.0.0.1" /* for clients: with a node's id as its port */
 
+/* --election-timeout and --heartbeat of one node; 0: as the world has it. */
+struct timing {
+    uint32_t election_ms;
+    uint32_t heartbeat_ms;
+};
+
 struct host {
     struct world *world;
     uint32_t id;
@@ -33,20 +39,21 @@ struct host {
     uint64_t pause_until;  /* frozen until then */
     uint64_t restart_ms;   /* down: when to start again; the owner's */
     uint64_t leave_ms;     /* up and told to stop: end at the latest then; 0: not told */
-    uint64_t clock_ms;   /* what its monotonic clock is ahead of the world's; the owner's, before it starts */
-    uint32_t gains;      /* per cent, that clock on the world's; the same */
-    uint64_t slept_ms;   /* so long its machine has slept since the start, the sleep under way included: */
-    uint64_t wake_ms;    /* the last one ends then */
-    uint64_t write_ms;   /* each write takes at least so long; the owner's */
-    bool hangs;          /* no write and no job ends; the owner's */
-    uint32_t turns;      /* that it has taken */
-    uint32_t level;      /* feature level of its program; 0: the newest */
-    unsigned ended;      /* it ended itself with this exit code (enum fatal); 0: it did not */
-    char why[256];       /* and said this */
-    dkv_err open_err;    /* DKV_OK, or why it did not even open its directories */
-    unsigned parts;      /* of an abandoned or closed node that are not gone yet */
-    char address[16];    /* for clients */
-    struct node_tap tap; /* all zero: nobody looks on */
+    uint64_t clock_ms; /* what its monotonic clock is ahead of the world's; the owner's, before it starts */
+    uint32_t gains;    /* per cent, that clock on the world's; the same */
+    struct timing timing; /* the same */
+    uint64_t slept_ms;    /* so long its machine has slept since the start, the sleep under way included: */
+    uint64_t wake_ms;     /* the last one ends then */
+    uint64_t write_ms;    /* each write takes at least so long; the owner's */
+    bool hangs;           /* no write and no job ends; the owner's */
+    uint32_t turns;       /* that it has taken */
+    uint32_t level;       /* feature level of its program; 0: the newest */
+    unsigned ended;       /* it ended itself with this exit code (enum fatal); 0: it did not */
+    char why[256];        /* and said this */
+    dkv_err open_err;     /* DKV_OK, or why it did not even open its directories */
+    unsigned parts;       /* of an abandoned or closed node that are not gone yet */
+    char address[16];     /* for clients */
+    struct node_tap tap;  /* all zero: nobody looks on */
 };
 
 struct dial {
