@@ -14,6 +14,16 @@ void bulkheads_init(struct bulkheads *all)
     }
 }
 
+bool bulkheads_are_empty(const struct bulkheads *all)
+{
+    for (size_t kind = 0; kind < BULKHEAD_KINDS; kind++) {
+        if (all->of[kind].parts != 0 || all->of[kind].keys != 0) {
+            return false;
+        }
+    }
+    return all->waiting == 0;
+}
+
 struct bulkhead *bulkhead_of(const struct router_call *call)
 {
     const struct request *q = &call->request;

@@ -47,6 +47,7 @@ struct bulkheads {
 
 /* Nothing is under way, and nobody waits. */
 void bulkheads_init(struct bulkheads *all);
+bool bulkheads_are_empty(const struct bulkheads *all); /* it is so again */
 
 /* Where a scan, mget or mput of several shards counts. */
 struct bulkhead *bulkhead_of(const struct router_call *call);

@@ -62,6 +62,8 @@ static void door_maybe_free(struct door *d)
     if (!d->closing || d->conn_count > 0) {
         return;
     }
+    ensure(d->inflight == 0);
+    ensure(d->taken_bytes == 0);
     void (*cb)(void *ctx) = d->close_cb;
     void *ctx = d->close_ctx;
     resp_hall_fini(&d->resp);

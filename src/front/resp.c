@@ -10,6 +10,8 @@
 
 void resp_hall_fini(struct resp_hall *hall)
 {
+    ensure(hall->multi_bytes == 0);
+    ensure(hall->bundled.expected == 0);
     order_fini(&hall->keys);
     cursors_fini(&hall->cursors);
     buf_fini(&hall->line);

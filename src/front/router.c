@@ -59,10 +59,23 @@ struct router *router_new(const struct router_config *config)
     return r;
 }
 
+/* Calls give back all that they were counted with. One that did not would make a bound tighter for good. */
+static void router_ensure_idle(const struct router *r)
+{
+    ensure(r->pending == 0);
+    ensure(r->pending_bytes == 0);
+    ensure(r->pending_locks == 0);
+    ensure(r->message_bytes == 0);
+    ensure(r->gathered_bytes == 0);
+    ensure(r->surveyed == 0);
+    ensure(r->finds.under_way == 0);
+    ensure(bulkheads_are_empty(&r->bulkheads));
+}
+
 void router_free(struct router *r)
 {
     if (r != NULL) {
-        ensure(r->pending == 0);
+        router_ensure_idle(r);
         watch_ask_sweep(r, true);
         watches_fini(&r->watches);
         pack_doc_free(r->doc);

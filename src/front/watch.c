@@ -48,6 +48,7 @@ void watches_fini(struct watches *ws)
     ensure(list_empty(&ws->brief));
     ensure(ws->parts == 0);
     ensure(ws->asks == 0);
+    ensure(ws->parked_bytes == 0);
 }
 
 /* ---- answering ---------------------------------------------------------------------------------------- */

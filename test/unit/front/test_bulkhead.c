@@ -104,6 +104,7 @@ START_TEST(each_kind_of_call_has_a_room_of_its_own)
     for (size_t kind = 0; kind < BULKHEAD_KINDS; kind++) {
         ck_assert_uint_eq(call.router->bulkheads.of[kind].keys, 1);
     }
+    bulkheads_init(&call.router->bulkheads);
 }
 END_TEST
 

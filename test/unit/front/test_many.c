@@ -477,7 +477,8 @@ START_TEST(requests_that_widen_share_one_bound)
     struct buf body = {0};
     struct world *w = running_slow_and_wide(40, &body);
     const struct bulkhead *b = &w->hosts[2].router->bulkheads.of[BULKHEAD_MPUTS];
-    w->hosts[2].router->bulkheads.of[BULKHEAD_SCANS].parts = GATHER_PARTS_WIDE; /* another kind: no matter */
+    struct bulkhead *another = &w->hosts[2].router->bulkheads.of[BULKHEAD_SCANS];
+    another->parts += GATHER_PARTS_WIDE; /* no matter */
     struct said all[CALLS] = {0};
     uint32_t most = 0;
     for (size_t i = 0; i < CALLS; i++) {
@@ -490,6 +491,7 @@ START_TEST(requests_that_widen_share_one_bound)
     ck_assert_uint_gt(most, (uint64_t)CALLS * GATHER_PARTS);
     ck_assert_uint_le(most, GATHER_PARTS_WIDE);
     ck_assert_uint_eq(b->parts, 0);
+    another->parts -= GATHER_PARTS_WIDE;
     for (size_t i = 0; i < CALLS; i++) {
         ck_assert(all[i].done && all[i].err == DKV_OK);
     }
@@ -699,7 +701,7 @@ START_TEST(without_any_room_short_answers_are_made_and_mputs_are_done)
     struct buf body = {0};
     struct asked a;
     put_noise(w, 1, 8, SHORT_BYTES);
-    w->hosts[1].router->gathered_bytes = UINT64_MAX / 2;
+    w->hosts[1].router->gathered_bytes += UINT64_MAX / 2;
     ask(w, 1, &(struct request){.op = OP_SCAN}, &a);
     ck_assert_int_eq(a.reply.err, DKV_LIMIT);
     ask(w, 1, &(struct request){.op = OP_SCAN, .keys_only = true}, &a);
@@ -707,6 +709,7 @@ START_TEST(without_any_room_short_answers_are_made_and_mputs_are_done)
     mput_body(&body, "a b c d");
     ask(w, 1, &(struct request){.op = OP_MPUT, .value = buf_slice(&body)}, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);
+    w->hosts[1].router->gathered_bytes -= UINT64_MAX / 2;
     buf_fini(&body);
     world_free(w);
 }

@@ -587,13 +587,15 @@ START_TEST(an_mget_that_a_busy_node_refuses_is_refused_whole_and_once)
     struct buf mget = {0};
     (void)put_long_keys(&mget);
     struct router *r = hall.door->router;
-    *(_i == 0 ? &r->message_bytes : &r->gathered_bytes) = UINT64_MAX / 2;
+    uint64_t *taken = _i == 0 ? &r->message_bytes : &r->gathered_bytes;
+    *taken += UINT64_MAX / 2;
     guest_send(&guest, buf_slice(&mget));
     buf_fini(&mget);
     ck_assert_str_eq(guest_hear(&guest),
                      _i == 0 ? "-TRYAGAIN too many requests are waiting at this node"
                              : "-TRYAGAIN too many long answers are being put together at this node");
     ck_assert_uint_eq(requests_answered(), 1);
+    *taken -= UINT64_MAX / 2;
 }
 END_TEST
 
@@ -606,8 +608,9 @@ START_TEST(an_mget_that_is_cut_already_goes_on_in_few_short_requests)
         (void)router_turn(hall.door->router);
         node_turn(router_node(hall.door->router));
     }
-    hall.door->router->gathered_bytes = UINT64_MAX / 2;
+    hall.door->router->gathered_bytes += UINT64_MAX / 2;
     hall_settle(&hall);
+    hall.door->router->gathered_bytes -= UINT64_MAX / 2;
     ck_assert_uint_eq(guest.heard.len, bytes);
     size_t values = bytes - strlen("*3000\r\n"); /* the keys, as they were asked */
     ck_assert_mem_eq(guest.heard.data + bytes - values, mget.data + mget.len - values, values);
