@@ -99,14 +99,30 @@ void net_sim_move(struct net_sim *n, uint32_t node, uint64_t ms)
     n->away_ms[node] = ms;
 }
 
-void net_sim_narrow(struct net_sim *n, uint32_t node, uint64_t bytes_per_s)
-{
-    n->bytes_per_s[node] = bytes_per_s;
-}
-
 static void net_sim_forget(struct net_sim *n, uint32_t node)
 {
     n->shores[node].known = false;
+}
+
+/* What is on its way to this end takes no longer than the way itself. */
+static void end_hurry(struct end *e)
+{
+    uint64_t at_ms = *e->net->now_ms + e->net->away_ms[e->node] + e->net->away_ms[e->far];
+    net_sim_forget(e->net, e->node);
+    for (struct link *item = e->in.next; item != &e->in; item = item->next) {
+        struct segment *s = CONTAINER(item, struct segment, link);
+        s->at_ms = s->at_ms < at_ms ? s->at_ms : at_ms;
+    }
+}
+
+void net_sim_narrow(struct net_sim *n, uint32_t node, uint64_t bytes_per_s)
+{
+    struct link *ends = &n->shores[node].ends;
+    bool opens = n->bytes_per_s[node] != 0 && bytes_per_s == 0;
+    n->bytes_per_s[node] = bytes_per_s;
+    for (struct link *item = ends->next; opens && item != ends; item = item->next) {
+        end_hurry(CONTAINER(item, struct end, link));
+    }
 }
 
 /* So many bytes more, or less, are on their way from this end. */

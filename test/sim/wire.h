@@ -64,7 +64,8 @@ void net_sim_split(struct net_sim *n);
 /* From now on everything to and from that node takes so much longer. */
 void net_sim_move(struct net_sim *n, uint32_t node, uint64_t ms);
 
-/* From now on each connection carries no more than that to the node; 0: any number. */
+/* From now on each connection carries no more than that to the node; 0: any number, also of the bytes that
+ * are on their way. */
 void net_sim_narrow(struct net_sim *n, uint32_t node, uint64_t bytes_per_s);
 
 /* Deliver the next thing that is due to that node; false: nothing is due. */
