@@ -76,7 +76,7 @@ void router_take_turn(struct router_call *call, void (*go)(struct router_call *c
 /* Not applied, for good: the answer says what, and which of the shard's nodes are missing. */
 void router_fail_unavailable(struct router_call *call, const char *what);
 
-/* The same, of a node that is only slow: one that has passed the call on for a part of its time asks again. */
+/* The same, but busy: a node that has passed the call on for a part of its time is to ask again. */
 void router_fail_busy(struct router_call *call, const char *what);
 
 /* Not applied, for good, for want of a leader. */
