@@ -96,6 +96,9 @@ static void oracle_put_vote(const struct looked *l, const struct effect *e, uint
 {
     struct shadow *s = l->shadow;
     rule_vote(l, e->vote.term, e->vote.vote);
+    if (s->pending_n > 0 && s->pending[s->pending_n - 1].batch == batch) {
+        s->pending_n--; /* durable together: one that wakes may hear of any number of terms at once */
+    }
     ensure(s->pending_n < SHADOW_VOTES_MAX);
     s->pending[s->pending_n++] =
         (struct shadow_vote){.term = e->vote.term, .vote = e->vote.vote, .batch = batch};
