@@ -104,10 +104,16 @@ static void net_sim_forget(struct net_sim *n, uint32_t node)
     n->shores[node].known = false;
 }
 
+/* When what is sent to this end now arrives at the earliest. */
+static uint64_t end_soonest_ms(const struct end *e)
+{
+    return *e->net->now_ms + e->net->away_ms[e->node] + e->net->away_ms[e->far];
+}
+
 /* What is on its way to this end takes no longer than the way itself. */
 static void end_hurry(struct end *e)
 {
-    uint64_t at_ms = *e->net->now_ms + e->net->away_ms[e->node] + e->net->away_ms[e->far];
+    uint64_t at_ms = end_soonest_ms(e);
     net_sim_forget(e->net, e->node);
     for (struct link *item = e->in.next; item != &e->in; item = item->next) {
         struct segment *s = CONTAINER(item, struct segment, link);
@@ -150,8 +156,7 @@ static void end_drain(struct end *e, size_t bytes)
 static void end_push(struct end *to, struct segment *s)
 {
     net_sim_forget(to->net, to->node);
-    s->at_ms = *to->net->now_ms + net_sim_delay(to->net);
-    s->at_ms += to->net->away_ms[to->node] + to->net->away_ms[to->far];
+    s->at_ms = end_soonest_ms(to) + net_sim_delay(to->net);
     if (!list_empty(&to->in)) {
         uint64_t last = CONTAINER(to->in.prev, struct segment, link)->at_ms;
         s->at_ms = s->at_ms < last ? last : s->at_ms;

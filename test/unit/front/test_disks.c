@@ -450,15 +450,20 @@ START_TEST(session_reads_do_not_wait_for_a_follower_that_is_known_to_be_far_behi
 }
 END_TEST
 
+static void put_for(uint32_t node, uint64_t ms)
+{
+    for (uint64_t end = world->now_ms + ms; world->now_ms < end;) {
+        put_at(world, node);
+        pass_ms(world, 100);
+    }
+}
+
 START_TEST(leaders_leave_a_slow_disk_and_do_not_come_back_at_once)
 {
     begin(3, 0);
     uint32_t slow = world_leader(world, SHARD);
     world->hosts[slow].write_ms = WORLD_ELECTION_MS;
-    for (int i = 0; i < 20; i++) {
-        put_at(world, slow);
-        pass_ms(world, 100);
-    }
+    put_for(slow, 2000);
     uint32_t now = world_leader(world, SHARD);
     ck_assert_uint_ne(now, slow);
     ck_assert(node_disk_health(world->hosts[slow].node) == DISK_SLOW);
@@ -472,14 +477,6 @@ START_TEST(leaders_leave_a_slow_disk_and_do_not_come_back_at_once)
     ck_assert(node_disk_health(world->hosts[slow].node) == DISK_WELL);
 }
 END_TEST
-
-static void put_for(uint32_t node, uint64_t ms)
-{
-    for (uint64_t end = world->now_ms + ms; world->now_ms < end;) {
-        put_at(world, node);
-        pass_ms(world, 100);
-    }
-}
 
 /* As on shared storage. The leader's is the last to recover: by a moment, or by much. */
 START_TEST(after_all_disks_were_slow_a_leader_leaves_only_one_that_still_is)
