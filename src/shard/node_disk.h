@@ -4,13 +4,13 @@
  * of the floor was written; every turn looks how long the journal's write has been on its way. Full is also a
  * journal that is crowded (wal/journal.h), or a new map that finds no room (maps.h), whatever the floor.
  *
- * While the disk is full or slow, leaderships here are handed over, each to a voter that answers, is close
- * behind, and whose node says in its HEALTH, asked for every DISK_ASK_MS, that its own disk is well; or only
- * slow, if this one is full or hangs. Unless this one is full, the heir has to reach a majority that stores.
- * One that fails is tried again after DISK_PAUSE_MS. When the disk is full, leaders that are still here after
- * DISK_LEAVE_MS, or a DISK_LEAVE_PART of the floor, refuse the writes of clients. All else goes on: entries
- * of other leaders are stored as long as the journal is not crowded, then only votes and the like; heartbeats
- * are always answered.
+ * While the disk is full, or soon after a slow write (pace_was_slow_lately()), leaderships here are handed
+ * over, each to a voter that answers, is close behind, and whose node says in its HEALTH, asked for every
+ * DISK_ASK_MS, that its own disk is well; or only slow, if this one is full or hangs. Unless this one is
+ * full, the heir has to reach a majority that stores. One that fails is tried again after DISK_PAUSE_MS. When
+ * the disk is full, leaders that are still here after DISK_LEAVE_MS, or a DISK_LEAVE_PART of the floor,
+ * refuse the writes of clients. All else goes on: entries of other leaders are stored as long as the journal
+ * is not crowded, then only votes and the like; heartbeats are always answered.
  *
  * A leader with room could fill its followers' disks until they store no delete either. So with each look,
  * unless nothing was written and none was full, it asks the other nodes, and refuses puts for a shard where
