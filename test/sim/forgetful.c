@@ -2,6 +2,7 @@
 #include "sim/forgetful.h"
 
 #include "front/detour.h"
+#include "front/resp_internal.h"
 #include "shard/replica.h"
 #include "store/apply_internal.h"
 
@@ -17,6 +18,8 @@ static bool lease_is_off;
 static bool ttl_is_off;
 static bool cursor_is_off;
 static bool detour_is_off;
+static bool order_is_off;
+static bool doubt_is_off;
 
 void forgetful_set_lookup(bool off)
 {
@@ -78,6 +81,16 @@ void forgetful_set_detour(bool off)
     detour_is_off = off;
 }
 
+void forgetful_set_order(bool off)
+{
+    order_is_off = off;
+}
+
+void forgetful_set_doubt(bool off)
+{
+    doubt_is_off = off;
+}
+
 /* The linker's names: __real_ is the store's own, __wrap_ is what everybody else calls.
  * NOLINTBEGIN(bugprone-reserved-identifier) */
 enum answers_verdict __real_answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
@@ -106,6 +119,10 @@ uint64_t __real_apply_expires(const struct apply *a, const struct record *old, u
 uint64_t __wrap_apply_expires(const struct apply *a, const struct record *old, uint64_t ttl_ms);
 uint32_t __real_detour_way(struct router *r, uint32_t shard);
 uint32_t __wrap_detour_way(struct router *r, uint32_t shard);
+void __real_order_begin(struct resp_ask *a);
+void __wrap_order_begin(struct resp_ask *a);
+void __real_resp_put_refusal(const struct resp_out *out, enum op op, const struct reply *reply);
+void __wrap_resp_put_refusal(const struct resp_out *out, enum op op, const struct reply *reply);
 void __real_apply_put(struct apply *a);
 void __wrap_apply_put(struct apply *a);
 void __real_state_scan(const struct state *s, struct slice prefix, struct slice from, state_visit_fn visit,
@@ -193,5 +210,18 @@ void __wrap_apply_put(struct apply *a)
 uint32_t __wrap_detour_way(struct router *r, uint32_t shard)
 {
     return detour_is_off ? 0 : __real_detour_way(r, shard);
+}
+
+void __wrap_order_begin(struct resp_ask *a)
+{
+    a->turn.keys = order_is_off ? 0 : a->turn.keys;
+    __real_order_begin(a);
+}
+
+void __wrap_resp_put_refusal(const struct resp_out *out, enum op op, const struct reply *reply)
+{
+    struct reply told = *reply;
+    told.err = doubt_is_off && reply->err == DKV_UNKNOWN ? DKV_UNAVAILABLE : reply->err;
+    __real_resp_put_refusal(out, op, &told);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

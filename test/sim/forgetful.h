@@ -44,4 +44,10 @@ void forgetful_set_cursor(bool off);
 /* A watch finds no way round a replica that is cut off from its leader. */
 void forgetful_set_detour(bool off);
 
+/* No command of a Redis client waits for a former one about its key. */
+void forgetful_set_order(bool off);
+
+/* A Redis client is told that nothing was done, when nobody knows. */
+void forgetful_set_doubt(bool off);
+
 #endif

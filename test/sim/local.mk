@@ -37,6 +37,8 @@ dkv_sim_SOURCES = \
 	test/sim/oracle_internal.h \
 	test/sim/oracle_rules.c \
 	test/sim/oracle_twin.c \
+	test/sim/pipelines.c \
+	test/sim/pipelines.h \
 	test/sim/probes.c \
 	test/sim/probes.h \
 	test/sim/run.c \
@@ -51,7 +53,7 @@ dkv_sim_SOURCES = \
 dkv_sim_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=answers_look -Wl,--wrap=answers_keep -Wl,--wrap=state_load \
 	-Wl,--wrap=token_find -Wl,--wrap=depends_merge -Wl,--wrap=replica_bound -Wl,--wrap=state_scan \
 	-Wl,--wrap=events_add -Wl,--wrap=apply_holds -Wl,--wrap=locks_holds -Wl,--wrap=apply_expires \
-	-Wl,--wrap=apply_put -Wl,--wrap=detour_way
+	-Wl,--wrap=apply_put -Wl,--wrap=detour_way -Wl,--wrap=order_begin -Wl,--wrap=resp_put_refusal -Wl,--wrap=router_submit
 dkv_sim_LDADD = libtest.a libchaos.a libclient.a libfront.a libpages.a libshard.a librepl.a libwal.a libpeer.a libstore.a \
 	libhistory.a \
 	libtopo.a libproto.a libbase.a $(RAFT_LIBS) $(MSGPACK_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS)

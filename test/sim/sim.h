@@ -27,6 +27,7 @@ struct sim_totals {
     uint64_t sessions;  /* and those of sessions */
     uint64_t unknown;
     uint64_t traced;    /* what tracers told: operations and events */
+    uint64_t pipelined; /* what Redis clients were told, key by key */
     uint64_t probes;    /* served while faults lasted */
     uint64_t installed; /* snapshots that came from another node */
     uint64_t replaced;  /* lost disks brought back */
@@ -48,6 +49,7 @@ struct sim {
     struct oracle *oracle;
     struct crowd *crowd;
     struct tracers *tracers; /* NULL: none */
+    struct pipelines *pipelines;
     struct faults *faults;
 };
 

@@ -1,0 +1,474 @@
+/* pipelines.c - see pipelines.h.
+ *
+ * A command is some steps, each about one key, and a step is an operation of the history. That knows times,
+ * and nothing of connections. So the order of asking is shown in two ways:
+ *
+ *   own keys      have one client. Its steps are noted as if each had been asked when it was answered.
+ *   shared keys   only grow. Steps are noted with their real times, and no client may see one shrink.
+ *
+ * All values are numbers, or stand for their length: then APPEND is an incr. Keys are written for one era, or
+ * the checker would have too many writes of unknown outcome to try; in the end all are read once more. */
+#include "sim/pipelines.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "check/history.h"
+#include "proto/resp.h"
+#include "sim/judge.h"
+
+#include <stdio.h>
+
+#define CLIENTS_MAX 4u
+#define DEPTH_MAX   12u /* commands that wait for an answer */
+#define KEYS        4u  /* of a family; the last one is appended to */
+#define ERA_MS      1000u
+#define TIMEOUT_MS  (3 * WORLD_ELECTION_MS) /* of a command at its node */
+#define THINK_MS    100u
+#define KNOCK_MS                                                                                             \
+    500u /* a client that waits sends an empty request, and so learns of a half open connection */
+
+enum family { OWN_LOOSE, OWN_TAGGED, SHARED_TAGGED, FAMILIES };
+enum verb { GET, INCRBY, SET, GETSET, SETNX, DEL, APPEND };
+enum form { ALONE, MGET, MSET, EXEC };
+
+static const struct {
+    const char *name;
+    enum model_verb as;
+} verbs[] = {
+    [GET] = {"GET", MODEL_GET},        [INCRBY] = {"INCRBY", MODEL_INCR}, [SET] = {"SET", MODEL_PUT},
+    [GETSET] = {"GETSET", MODEL_PUT},  [SETNX] = {"SETNX", MODEL_CAS},    [DEL] = {"DEL", MODEL_DELETE},
+    [APPEND] = {"APPEND", MODEL_INCR},
+};
+
+struct step {
+    enum verb verb;
+    uint32_t key; /* in its family */
+    int64_t number;
+};
+
+struct order {
+    enum form form;
+    enum family family;
+    uint64_t era;
+    uint64_t asked; /* a moment of the history */
+    uint32_t n;
+    struct step steps[KEYS];
+};
+
+struct pipeline {
+    struct pipelines *all;
+    char name[4];
+    struct stream *stream; /* NULL: none stands */
+    struct buf in;
+    struct order waiting[DEPTH_MAX]; /* the oldest first */
+    uint32_t n;
+    uint64_t again_ms;
+    uint64_t knock_ms;
+    uint64_t recalled;  /* families of all eras that it has read in the end */
+    uint64_t era;       /* of the last answer, */
+    int64_t seen[KEYS]; /* and what the shared keys of that one had grown to */
+};
+
+struct pipelines {
+    struct sim *sim;
+    struct rng rng;
+    struct pipeline clients[CLIENTS_MAX];
+    uint32_t count;
+    struct history *history;
+    uint64_t moment;
+    uint64_t families; /* of all eras, once they have stopped; 0: they have not */
+};
+
+/* Redis has no word for a timeout, and the usual one would outlast nearly every fault here. */
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names */
+void __real_router_submit(struct router *r, struct router_call *call);
+void __wrap_router_submit(struct router *r, struct router_call *call);
+
+void __wrap_router_submit(struct router *r, struct router_call *call)
+{
+    if (call->proto == PROTO_RESP && call->request.timeout_ms == 0) {
+        call->request.timeout_ms = TIMEOUT_MS;
+    }
+    __real_router_submit(r, call);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+struct pipelines *pipelines_new(struct sim *s, bool take_part)
+{
+    struct pipelines *p = mem_zalloc(1, sizeof *p);
+    ensure(p != NULL);
+    *p = (struct pipelines){.sim = s, .rng = {~s->options.seed}, .history = history_new()};
+    p->count = take_part ? 1 + (uint32_t)rng_below(&p->rng, CLIENTS_MAX) : 0;
+    ensure(p->history != NULL);
+    for (uint32_t i = 0; i < CLIENTS_MAX; i++) {
+        p->clients[i].all = p;
+        snprintf(p->clients[i].name, sizeof p->clients[i].name, "r%u", i);
+    }
+    return p;
+}
+
+static void dropped(struct stream *s, dkv_err err)
+{
+    (void)s;
+    (void)err;
+}
+
+void pipelines_free(struct pipelines *p)
+{
+    static const struct stream_events dropped_events = {.on_close = dropped};
+    for (uint32_t i = 0; i < p->count; i++) {
+        struct stream *s = p->clients[i].stream;
+        if (s != NULL) {
+            s->events = &dropped_events;
+            s->ops->close(s, false);
+        }
+        buf_fini(&p->clients[i].in);
+    }
+    history_free(p->history);
+    mem_free(p);
+}
+
+struct key_name {
+    char text[48];
+};
+
+static struct key_name pipeline_key(const struct pipeline *c, const struct order *o, uint32_t key)
+{
+    struct key_name name;
+    snprintf(name.text, sizeof name.text, o->family == OWN_LOOSE ? "%s/%llu/%u" : "{%s/%llu}%u",
+             o->family == SHARED_TAGGED ? "r" : c->name, (unsigned long long)o->era, key);
+    return name;
+}
+
+/* ---- the history -------------------------------------------------------------------------------------- */
+
+static void pipeline_see(struct pipeline *c, const struct order *o, uint32_t key, int64_t grown, int64_t by)
+{
+    if (c->era != o->era) {
+        c->era = o->era;
+        memset(c->seen, 0, sizeof c->seen);
+    }
+    if (grown - by < c->seen[key]) {
+        sim_violation(c->all->sim, "%s found %s at %lld, and with a later command at %lld", c->name,
+                      pipeline_key(c, o, key).text, (long long)c->seen[key], (long long)(grown - by));
+    }
+    c->seen[key] = grown;
+}
+
+/* said: the number in its answer, if it has one. */
+static void pipeline_note(struct pipeline *c, const struct order *o, const struct step *step,
+                          enum model_outcome outcome, struct model_value said)
+{
+    struct pipelines *p = c->all;
+    struct model_value number = model_number(step->number);
+    struct model_op op = {.verb = verbs[step->verb].as, .a = number};
+    bool is_answered = outcome == MODEL_OK;
+    if (step->verb == SETNX || (step->verb == GETSET && is_answered)) {
+        op = (struct model_op){
+            .verb = MODEL_CAS, .a = step->verb == SETNX ? model_missing() : said, .b = number};
+    }
+    if (is_answered && step->verb == GET && said.kind == MODEL_MISSING) {
+        outcome = MODEL_NOT_FOUND;
+    } else if (is_answered && (step->verb == DEL || step->verb == SETNX) && said.n == 0) {
+        outcome = step->verb == DEL ? MODEL_NOT_FOUND : MODEL_CONDITION;
+    }
+    if (is_answered && o->family == SHARED_TAGGED) {
+        pipeline_see(c, o, step->key, said.n, step->number);
+    }
+    struct key_name key = pipeline_key(c, o, step->key);
+    uint64_t now = ++p->moment;
+    uint32_t handle = history_call(p->history, history_client(p->history, slice_str(c->name)),
+                                   slice_str(key.text), &op, o->family == SHARED_TAGGED ? o->asked : now);
+    history_return(p->history, handle, outcome, said, now);
+    p->sim->totals.pipelined += is_answered;
+    sim_trace(p->sim, "%s: %s %s %lld: outcome %u, %lld (moment %llu)", c->name, verbs[step->verb].name,
+              key.text, (long long)step->number, outcome, (long long)said.n, (unsigned long long)now);
+}
+
+static void pipeline_fail(struct pipeline *c, const struct order *o, enum model_outcome outcome)
+{
+    for (uint32_t i = 0; i < o->n; i++) {
+        pipeline_note(c, o, &o->steps[i], outcome, model_missing());
+    }
+}
+
+/* ---- answers ------------------------------------------------------------------------------------------ */
+
+/* No value here has a line's end in it. False: the line is not whole yet. */
+static bool answer_line(struct slice *in, struct slice *line)
+{
+    if (!slice_cut(in, '\n', line)) {
+        return false;
+    }
+    ensure(line->len >= 2);
+    line->len--;
+    return true;
+}
+
+static int64_t answer_number(struct slice text)
+{
+    int64_t number = 0;
+    dkv_err err = text_parse_i64(text, &number);
+    ensure(err == DKV_OK);
+    return number;
+}
+
+/* The number behind the mark that a line begins with. */
+static int64_t answer_count(struct slice line)
+{
+    return answer_number(slice_of(line.data + 1, line.len - 1));
+}
+
+/* So many answers are in it. */
+static bool answer_is_whole(struct slice in, int64_t lines)
+{
+    struct slice line;
+    for (; lines > 0 && answer_line(&in, &line); lines--) {
+        if (line.data[0] == '*') {
+            lines += answer_count(line);
+        } else if (line.data[0] == '$' && answer_count(line) >= 0) {
+            lines++;
+        }
+    }
+    return lines == 0;
+}
+
+static struct slice answer_next(struct slice *in)
+{
+    struct slice line;
+    bool is_there = answer_line(in, &line);
+    ensure(is_there);
+    return line;
+}
+
+/* What one step was told, from its first line on. */
+static struct model_value answer_value(struct slice line, struct slice *in)
+{
+    if (line.data[0] == ':') {
+        return model_number(answer_count(line));
+    }
+    if (slice_eq(line, slice_str("+OK")) || slice_eq(line, slice_str("$-1"))) {
+        return model_missing();
+    }
+    ensure(line.data[0] == '$');
+    struct slice value = answer_next(in);
+    return model_number(value.data[0] == 'x' ? (int64_t)value.len : answer_number(value));
+}
+
+static enum model_outcome answer_refusal(const struct order *o, struct slice line)
+{
+    bool is_partial = o->form == MSET && slice_has_prefix(line, slice_str("-TRYAGAIN some of the keys"));
+    return is_partial || slice_has_prefix(line, slice_str("-UNKNOWN")) ? MODEL_UNKNOWN : MODEL_FAIL;
+}
+
+/* False: its answer is not whole yet. */
+static bool pipeline_hear(struct pipeline *c, const struct order *o, struct slice *in)
+{
+    uint32_t before = o->form == EXEC ? 1 + o->n : 0; /* +OK, and +QUEUED for each */
+    if (!answer_is_whole(*in, before + 1)) {
+        return false;
+    }
+    struct slice line = answer_next(in);
+    for (; before > 0; before--) {
+        ensure(line.data[0] == '+');
+        line = answer_next(in);
+    }
+    if (line.data[0] == '-') {
+        sim_trace(c->all->sim, "%s: %.*s", c->name, (int)line.len, (const char *)line.data);
+        pipeline_fail(c, o, answer_refusal(o, line));
+        return true;
+    }
+    bool has_each = o->form == MGET || o->form == EXEC;
+    ensure(!has_each || answer_count(line) == o->n);
+    for (uint32_t i = 0; i < o->n; i++) {
+        struct slice first = has_each ? answer_next(in) : line;
+        if (first.data[0] == '-') { /* an MGET whose answer has begun */
+            ensure(o->form == MGET);
+            continue;
+        }
+        pipeline_note(c, o, &o->steps[i], MODEL_OK, answer_value(first, in));
+    }
+    return true;
+}
+
+static void on_data(struct stream *s, struct slice bytes)
+{
+    struct pipeline *c = s->owner;
+    buf_put(&c->in, bytes);
+    struct slice in = buf_slice(&c->in);
+    while (c->n > 0 && pipeline_hear(c, &c->waiting[0], &in)) {
+        memmove(c->waiting, c->waiting + 1, --c->n * sizeof c->waiting[0]);
+    }
+    if (c->n == 0 && in.len > 0) {
+        sim_violation(c->all->sim, "%s is told more than it asked for: %.*s", c->name, (int)in.len,
+                      (const char *)in.data);
+    }
+    buf_consume(&c->in, c->in.len - in.len);
+}
+
+static void on_close(struct stream *s, dkv_err err)
+{
+    struct pipeline *c = s->owner;
+    sim_trace(c->all->sim, "%s: closed: %s", c->name, err_text(err));
+    for (uint32_t i = 0; i < c->n; i++) {
+        pipeline_fail(c, &c->waiting[i], MODEL_UNKNOWN);
+    }
+    c->n = 0;
+    c->stream = NULL;
+    buf_reset(&c->in);
+}
+
+/* ---- commands ----------------------------------------------------------------------------------------- */
+
+static struct step pipelines_choose_step(struct pipelines *p, const struct order *o)
+{
+    bool may_append = o->form == ALONE || o->form == MGET;
+    struct step step = {.key = (uint32_t)rng_below(&p->rng, may_append ? KEYS : KEYS - 1)};
+    if (o->form == MSET) {
+        step.verb = SET;
+    } else if (o->form == MGET || rng_below(&p->rng, 3) == 0) {
+        return step;
+    } else if (step.key == KEYS - 1) {
+        step.verb = APPEND;
+    } else {
+        step.verb = o->family == SHARED_TAGGED ? INCRBY : (enum verb)(INCRBY + rng_below(&p->rng, DEL));
+    }
+    step.number = verbs[step.verb].as == MODEL_INCR ? 1 : (int64_t)++p->moment * 1000;
+    return step;
+}
+
+static struct order pipelines_choose(struct pipelines *p)
+{
+    struct order o = {.family = (enum family)rng_below(&p->rng, FAMILIES), .n = 1};
+    o.era = p->sim->world->now_ms / ERA_MS;
+    o.asked = ++p->moment;
+    if (rng_below(&p->rng, 3) == 0) {
+        enum form form = (enum form)(MGET + rng_below(&p->rng, 3));
+        bool is_possible = form == EXEC ? o.family != OWN_LOOSE : o.family != SHARED_TAGGED;
+        o.form = is_possible ? form : MGET;
+        o.n += (uint32_t)rng_below(&p->rng, KEYS);
+    }
+    for (uint32_t i = 0; i < o.n; i++) {
+        o.steps[i] = pipelines_choose_step(p, &o);
+    }
+    return o;
+}
+
+static struct order pipeline_recall(struct pipeline *c)
+{
+    struct order o = {.form = MGET, .family = (enum family)(c->recalled % FAMILIES), .n = KEYS};
+    o.era = c->recalled++ / FAMILIES;
+    o.asked = ++c->all->moment;
+    for (uint32_t i = 0; i < KEYS; i++) {
+        o.steps[i].key = i;
+    }
+    return o;
+}
+
+static bool pipeline_has_more(const struct pipeline *c)
+{
+    return c->all->families == 0 || c->recalled < c->all->families;
+}
+
+/* A line of words for each request. */
+static void pipeline_put_lines(const struct pipeline *c, const struct order *o, struct buf *out)
+{
+    static const char *const heads[] = {[ALONE] = "", [MGET] = "MGET", [MSET] = "MSET", [EXEC] = "MULTI\n"};
+    static const char *const tails[] = {[ALONE] = "", [MGET] = "\n", [MSET] = "\n", [EXEC] = "EXEC\n"};
+    bool has_names = o->form == ALONE || o->form == EXEC;
+    buf_put_text(out, heads[o->form]);
+    for (uint32_t i = 0; i < o->n; i++) {
+        const struct step *step = &o->steps[i];
+        buf_printf(out, "%s %s", has_names ? verbs[step->verb].name : "", pipeline_key(c, o, step->key).text);
+        if (step->verb == APPEND) {
+            buf_put_text(out, " x");
+        } else if (step->verb != GET && step->verb != DEL) {
+            buf_printf(out, " %lld", (long long)step->number);
+        }
+        buf_put_text(out, has_names ? "\n" : "");
+    }
+    buf_put_text(out, tails[o->form]);
+}
+
+static void pipeline_put(const struct pipeline *c, const struct order *o, struct buf *out)
+{
+    struct buf lines = {0};
+    struct slice line;
+    pipeline_put_lines(c, o, &lines);
+    for (struct slice rest = buf_slice(&lines); slice_cut(&rest, '\n', &line);) {
+        dkv_err err = resp_put_line(out, line);
+        ensure(err == DKV_OK);
+    }
+    buf_fini(&lines);
+}
+
+static void pipeline_connect(struct pipeline *c)
+{
+    static const struct stream_events events = {.on_data = on_data, .on_close = on_close};
+    struct world *w = c->all->sim->world;
+    uint32_t node = 1 + (uint32_t)rng_below(&c->all->rng, w->node_count);
+    c->stream = world_connect(w, node);
+    if (c->stream != NULL) {
+        sim_trace(c->all->sim, "%s: connects to n%u", c->name, node);
+        c->stream->owner = c;
+        c->stream->events = &events;
+    }
+}
+
+static void pipeline_turn(struct pipeline *c)
+{
+    struct pipelines *p = c->all;
+    uint64_t now = p->sim->world->now_ms;
+    bool asks = pipeline_has_more(c) && now >= c->again_ms;
+    struct buf out = {0};
+    if (asks && c->stream == NULL) {
+        pipeline_connect(c);
+    }
+    if (c->stream == NULL) {
+        return;
+    }
+    if (now >= c->knock_ms) {
+        buf_put_text(&out, "*0\r\n");
+        c->knock_ms = now + KNOCK_MS;
+    }
+    if (asks) {
+        for (uint64_t n = rng_below(&p->rng, DEPTH_MAX + 1); c->n < n && pipeline_has_more(c);) {
+            c->waiting[c->n] = p->families == 0 ? pipelines_choose(p) : pipeline_recall(c);
+            pipeline_put(c, &c->waiting[c->n++], &out);
+        }
+        c->again_ms = now + rng_below(&p->rng, THINK_MS);
+    }
+    if (out.len > 0) {
+        c->stream->ops->write(c->stream, &out);
+    }
+    buf_fini(&out);
+}
+
+void pipelines_turn(struct pipelines *p)
+{
+    for (uint32_t i = 0; i < p->count; i++) {
+        pipeline_turn(&p->clients[i]);
+    }
+}
+
+/* ---- the end ------------------------------------------------------------------------------------------ */
+
+void pipelines_stop(struct pipelines *p)
+{
+    p->families = (p->sim->world->now_ms / ERA_MS + 1) * FAMILIES;
+}
+
+bool pipelines_are_idle(const struct pipelines *p)
+{
+    for (uint32_t i = 0; i < p->count; i++) {
+        if (p->clients[i].n > 0 || pipeline_has_more(&p->clients[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void pipelines_check(const struct pipelines *p)
+{
+    judge_history(p->sim, p->history);
+}
