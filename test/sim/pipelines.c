@@ -4,6 +4,8 @@
  * and nothing of connections. So the order of asking is shown in two ways:
  *
  *   own keys      have one client. Its steps are noted as if each had been asked when it was answered.
+ *                 But a read of several shards may be older than one that was sent with it (dkvd(8)): reads
+ *                 of keys without a tag are only behind the last write.
  *   shared keys   only grow. Steps are noted with their real times, and no client may see one shrink.
  *
  * All values are numbers, or stand for their length: then APPEND is an incr. Keys are written for one era, or
@@ -64,9 +66,10 @@ struct pipeline {
     uint32_t n;
     uint64_t again_ms;
     uint64_t knock_ms;
-    uint64_t recalled;  /* families of all eras that it has read in the end */
-    uint64_t era;       /* of the last answer, */
-    int64_t seen[KEYS]; /* and what the shared keys of that one had grown to */
+    uint64_t written[KEYS]; /* the moment of the last write of each key without a tag */
+    uint64_t recalled;      /* families of all eras that it has read in the end */
+    uint64_t era;           /* of the last answer, */
+    int64_t seen[KEYS];     /* and what the shared keys of that one had grown to */
 };
 
 struct pipelines {
@@ -155,6 +158,20 @@ static void pipeline_see(struct pipeline *c, const struct order *o, uint32_t key
     c->seen[key] = grown;
 }
 
+/* The earliest moment at which a step that is answered now may have taken effect. */
+static uint64_t pipeline_begin(struct pipeline *c, const struct order *o, const struct step *step,
+                               uint64_t now)
+{
+    if (o->family != OWN_LOOSE) {
+        return o->family == SHARED_TAGGED ? o->asked : now;
+    }
+    if (step->verb == GET) {
+        return o->asked > c->written[step->key] ? o->asked : c->written[step->key] + 1;
+    }
+    c->written[step->key] = now;
+    return now;
+}
+
 /* said: the number in its answer, if it has one. */
 static void pipeline_note(struct pipeline *c, const struct order *o, const struct step *step,
                           enum model_outcome outcome, struct model_value said)
@@ -178,7 +195,7 @@ static void pipeline_note(struct pipeline *c, const struct order *o, const struc
     struct key_name key = pipeline_key(c, o, step->key);
     uint64_t now = ++p->moment;
     uint32_t handle = history_call(p->history, history_client(p->history, slice_str(c->name)),
-                                   slice_str(key.text), &op, o->family == SHARED_TAGGED ? o->asked : now);
+                                   slice_str(key.text), &op, pipeline_begin(c, o, step, now));
     history_return(p->history, handle, outcome, said, now);
     p->sim->totals.pipelined += is_answered;
     sim_trace(p->sim, "%s: %s %s %lld: outcome %u, %lld (moment %llu)", c->name, verbs[step->verb].name,
