@@ -75,11 +75,6 @@ void net_sim_free(struct net_sim *n)
     mem_free(n);
 }
 
-void net_sim_calm(struct net_sim *n)
-{
-    n->calm = true;
-}
-
 void net_sim_split(struct net_sim *n)
 {
     n->splits = true;
@@ -110,25 +105,35 @@ static uint64_t end_soonest_ms(const struct end *e)
     return *e->net->now_ms + e->net->away_ms[e->node] + e->net->away_ms[e->far];
 }
 
-/* What is on its way to this end takes no longer than the way itself. */
-static void end_hurry(struct end *e)
+/* What is on its way to that node takes no longer than the way itself. */
+static void net_sim_hurry(struct net_sim *n, uint32_t node)
 {
-    uint64_t at_ms = end_soonest_ms(e);
-    net_sim_forget(e->net, e->node);
-    for (struct link *item = e->in.next; item != &e->in; item = item->next) {
-        struct segment *s = CONTAINER(item, struct segment, link);
-        s->at_ms = s->at_ms < at_ms ? s->at_ms : at_ms;
+    struct link *ends = &n->shores[node].ends;
+    net_sim_forget(n, node);
+    for (struct link *end = ends->next; end != ends; end = end->next) {
+        struct end *e = CONTAINER(end, struct end, link);
+        uint64_t at_ms = end_soonest_ms(e);
+        for (struct link *item = e->in.next; item != &e->in; item = item->next) {
+            struct segment *s = CONTAINER(item, struct segment, link);
+            s->at_ms = s->at_ms < at_ms ? s->at_ms : at_ms;
+        }
+    }
+}
+
+void net_sim_calm(struct net_sim *n)
+{
+    n->calm = true;
+    for (uint32_t node = 0; node < WIRE_NODES_MAX; node++) {
+        net_sim_hurry(n, node);
     }
 }
 
 void net_sim_narrow(struct net_sim *n, uint32_t node, uint64_t bytes_per_s)
 {
-    struct link *ends = &n->shores[node].ends;
-    bool opens = n->bytes_per_s[node] != 0 && bytes_per_s == 0;
-    n->bytes_per_s[node] = bytes_per_s;
-    for (struct link *item = ends->next; opens && item != ends; item = item->next) {
-        end_hurry(CONTAINER(item, struct end, link));
+    if (n->bytes_per_s[node] != 0 && bytes_per_s == 0) {
+        net_sim_hurry(n, node);
     }
+    n->bytes_per_s[node] = bytes_per_s;
 }
 
 /* So many bytes more, or less, are on their way from this end. */

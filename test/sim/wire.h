@@ -55,7 +55,7 @@ void net_sim_die(struct net_sim *n, uint32_t node);
 /* Delay of one message, ms. */
 uint64_t net_sim_delay(struct net_sim *n);
 
-/* From now on that is always the same, 1. */
+/* From now on that is always the same, 1; and nothing that is on its way is late. */
 void net_sim_calm(struct net_sim *n);
 
 /* From now on a write may arrive in pieces, and anything may happen between two of them. */
