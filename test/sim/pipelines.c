@@ -26,8 +26,7 @@
 #define ERA_MS      1000u
 #define TIMEOUT_MS  (3 * WORLD_ELECTION_MS) /* of a command at its node */
 #define THINK_MS    100u
-#define KNOCK_MS                                                                                             \
-    500u /* a client that waits sends an empty request, and so learns of a half open connection */
+#define KNOCK_MS    500u /* between empty requests, by which a half open connection shows */
 
 enum family { OWN_LOOSE, OWN_TAGGED, SHARED_TAGGED, FAMILIES };
 enum verb { GET, INCRBY, SET, GETSET, SETNX, DEL, APPEND };
@@ -48,7 +47,8 @@ struct step {
     int64_t number;
 };
 
-struct order {
+/* One command, or all from MULTI to EXEC. */
+struct errand {
     enum form form;
     enum family family;
     uint64_t era;
@@ -62,7 +62,7 @@ struct pipeline {
     char name[4];
     struct stream *stream; /* NULL: none stands */
     struct buf in;
-    struct order waiting[DEPTH_MAX]; /* the oldest first */
+    struct errand waiting[DEPTH_MAX]; /* the oldest first */
     uint32_t n;
     uint64_t again_ms;
     uint64_t knock_ms;
@@ -135,45 +135,45 @@ struct key_name {
     char text[48];
 };
 
-static struct key_name pipeline_key(const struct pipeline *c, const struct order *o, uint32_t key)
+static struct key_name pipeline_key(const struct pipeline *c, const struct errand *e, uint32_t key)
 {
     struct key_name name;
-    snprintf(name.text, sizeof name.text, o->family == OWN_LOOSE ? "%s/%llu/%u" : "{%s/%llu}%u",
-             o->family == SHARED_TAGGED ? "r" : c->name, (unsigned long long)o->era, key);
+    snprintf(name.text, sizeof name.text, e->family == OWN_LOOSE ? "%s/%llu/%u" : "{%s/%llu}%u",
+             e->family == SHARED_TAGGED ? "r" : c->name, (unsigned long long)e->era, key);
     return name;
 }
 
 /* ---- the history -------------------------------------------------------------------------------------- */
 
-static void pipeline_see(struct pipeline *c, const struct order *o, uint32_t key, int64_t grown, int64_t by)
+static void pipeline_see(struct pipeline *c, const struct errand *e, uint32_t key, int64_t grown, int64_t by)
 {
-    if (c->era != o->era) {
-        c->era = o->era;
+    if (c->era != e->era) {
+        c->era = e->era;
         memset(c->seen, 0, sizeof c->seen);
     }
     if (grown - by < c->seen[key]) {
         sim_violation(c->all->sim, "%s found %s at %lld, and with a later command at %lld", c->name,
-                      pipeline_key(c, o, key).text, (long long)c->seen[key], (long long)(grown - by));
+                      pipeline_key(c, e, key).text, (long long)c->seen[key], (long long)(grown - by));
     }
     c->seen[key] = grown;
 }
 
 /* The earliest moment at which a step that is answered now may have taken effect. */
-static uint64_t pipeline_begin(struct pipeline *c, const struct order *o, const struct step *step,
+static uint64_t pipeline_begin(struct pipeline *c, const struct errand *e, const struct step *step,
                                uint64_t now)
 {
-    if (o->family != OWN_LOOSE) {
-        return o->family == SHARED_TAGGED ? o->asked : now;
+    if (e->family != OWN_LOOSE) {
+        return e->family == SHARED_TAGGED ? e->asked : now;
     }
     if (step->verb == GET) {
-        return o->asked > c->written[step->key] ? o->asked : c->written[step->key] + 1;
+        return e->asked > c->written[step->key] ? e->asked : c->written[step->key] + 1;
     }
     c->written[step->key] = now;
     return now;
 }
 
 /* said: the number in its answer, if it has one. */
-static void pipeline_note(struct pipeline *c, const struct order *o, const struct step *step,
+static void pipeline_note(struct pipeline *c, const struct errand *e, const struct step *step,
                           enum model_outcome outcome, struct model_value said)
 {
     struct pipelines *p = c->all;
@@ -189,23 +189,23 @@ static void pipeline_note(struct pipeline *c, const struct order *o, const struc
     } else if (is_answered && (step->verb == DEL || step->verb == SETNX) && said.n == 0) {
         outcome = step->verb == DEL ? MODEL_NOT_FOUND : MODEL_CONDITION;
     }
-    if (is_answered && o->family == SHARED_TAGGED) {
-        pipeline_see(c, o, step->key, said.n, step->number);
+    if (is_answered && e->family == SHARED_TAGGED) {
+        pipeline_see(c, e, step->key, said.n, step->number);
     }
-    struct key_name key = pipeline_key(c, o, step->key);
+    struct key_name key = pipeline_key(c, e, step->key);
     uint64_t now = ++p->moment;
     uint32_t handle = history_call(p->history, history_client(p->history, slice_str(c->name)),
-                                   slice_str(key.text), &op, pipeline_begin(c, o, step, now));
+                                   slice_str(key.text), &op, pipeline_begin(c, e, step, now));
     history_return(p->history, handle, outcome, said, now);
     p->sim->totals.pipelined += is_answered;
     sim_trace(p->sim, "%s: %s %s %lld: outcome %u, %lld (moment %llu)", c->name, verbs[step->verb].name,
               key.text, (long long)step->number, outcome, (long long)said.n, (unsigned long long)now);
 }
 
-static void pipeline_fail(struct pipeline *c, const struct order *o, enum model_outcome outcome)
+static void pipeline_fail(struct pipeline *c, const struct errand *e, enum model_outcome outcome)
 {
-    for (uint32_t i = 0; i < o->n; i++) {
-        pipeline_note(c, o, &o->steps[i], outcome, model_missing());
+    for (uint32_t i = 0; i < e->n; i++) {
+        pipeline_note(c, e, &e->steps[i], outcome, model_missing());
     }
 }
 
@@ -272,16 +272,16 @@ static struct model_value answer_value(struct slice line, struct slice *in)
     return model_number(value.data[0] == 'x' ? (int64_t)value.len : answer_number(value));
 }
 
-static enum model_outcome answer_refusal(const struct order *o, struct slice line)
+static enum model_outcome answer_refusal(const struct errand *e, struct slice line)
 {
-    bool is_partial = o->form == MSET && slice_has_prefix(line, slice_str("-TRYAGAIN some of the keys"));
+    bool is_partial = e->form == MSET && slice_has_prefix(line, slice_str("-TRYAGAIN some of the keys"));
     return is_partial || slice_has_prefix(line, slice_str("-UNKNOWN")) ? MODEL_UNKNOWN : MODEL_FAIL;
 }
 
 /* False: its answer is not whole yet. */
-static bool pipeline_hear(struct pipeline *c, const struct order *o, struct slice *in)
+static bool pipeline_hear(struct pipeline *c, const struct errand *e, struct slice *in)
 {
-    uint32_t before = o->form == EXEC ? 1 + o->n : 0; /* +OK, and +QUEUED for each */
+    uint32_t before = e->form == EXEC ? 1 + e->n : 0; /* +OK, and +QUEUED for each */
     if (!answer_is_whole(*in, before + 1)) {
         return false;
     }
@@ -292,18 +292,18 @@ static bool pipeline_hear(struct pipeline *c, const struct order *o, struct slic
     }
     if (line.data[0] == '-') {
         sim_trace(c->all->sim, "%s: %.*s", c->name, (int)line.len, (const char *)line.data);
-        pipeline_fail(c, o, answer_refusal(o, line));
+        pipeline_fail(c, e, answer_refusal(e, line));
         return true;
     }
-    bool has_each = o->form == MGET || o->form == EXEC;
-    ensure(!has_each || answer_count(line) == o->n);
-    for (uint32_t i = 0; i < o->n; i++) {
+    bool has_each = e->form == MGET || e->form == EXEC;
+    ensure(!has_each || answer_count(line) == e->n);
+    for (uint32_t i = 0; i < e->n; i++) {
         struct slice first = has_each ? answer_next(in) : line;
         if (first.data[0] == '-') { /* an MGET whose answer has begun */
-            ensure(o->form == MGET);
+            ensure(e->form == MGET);
             continue;
         }
-        pipeline_note(c, o, &o->steps[i], MODEL_OK, answer_value(first, in));
+        pipeline_note(c, e, &e->steps[i], MODEL_OK, answer_value(first, in));
     }
     return true;
 }
@@ -337,49 +337,49 @@ static void on_close(struct stream *s, dkv_err err)
 
 /* ---- commands ----------------------------------------------------------------------------------------- */
 
-static struct step pipelines_choose_step(struct pipelines *p, const struct order *o)
+static struct step pipelines_choose_step(struct pipelines *p, const struct errand *e)
 {
-    bool may_append = o->form == ALONE || o->form == MGET;
+    bool may_append = e->form == ALONE || e->form == MGET;
     struct step step = {.key = (uint32_t)rng_below(&p->rng, may_append ? KEYS : KEYS - 1)};
-    if (o->form == MSET) {
+    if (e->form == MSET) {
         step.verb = SET;
-    } else if (o->form == MGET || rng_below(&p->rng, 3) == 0) {
+    } else if (e->form == MGET || rng_below(&p->rng, 3) == 0) {
         return step;
     } else if (step.key == KEYS - 1) {
         step.verb = APPEND;
     } else {
-        step.verb = o->family == SHARED_TAGGED ? INCRBY : (enum verb)(INCRBY + rng_below(&p->rng, DEL));
+        step.verb = e->family == SHARED_TAGGED ? INCRBY : (enum verb)(INCRBY + rng_below(&p->rng, DEL));
     }
     step.number = verbs[step.verb].as == MODEL_INCR ? 1 : (int64_t)++p->moment * 1000;
     return step;
 }
 
-static struct order pipelines_choose(struct pipelines *p)
+static struct errand pipelines_choose(struct pipelines *p)
 {
-    struct order o = {.family = (enum family)rng_below(&p->rng, FAMILIES), .n = 1};
-    o.era = p->sim->world->now_ms / ERA_MS;
-    o.asked = ++p->moment;
+    struct errand e = {.family = (enum family)rng_below(&p->rng, FAMILIES), .n = 1};
+    e.era = p->sim->world->now_ms / ERA_MS;
+    e.asked = ++p->moment;
     if (rng_below(&p->rng, 3) == 0) {
         enum form form = (enum form)(MGET + rng_below(&p->rng, 3));
-        bool is_possible = form == EXEC ? o.family != OWN_LOOSE : o.family != SHARED_TAGGED;
-        o.form = is_possible ? form : MGET;
-        o.n += (uint32_t)rng_below(&p->rng, KEYS);
+        bool is_possible = form == EXEC ? e.family != OWN_LOOSE : e.family != SHARED_TAGGED;
+        e.form = is_possible ? form : MGET;
+        e.n += (uint32_t)rng_below(&p->rng, KEYS);
     }
-    for (uint32_t i = 0; i < o.n; i++) {
-        o.steps[i] = pipelines_choose_step(p, &o);
+    for (uint32_t i = 0; i < e.n; i++) {
+        e.steps[i] = pipelines_choose_step(p, &e);
     }
-    return o;
+    return e;
 }
 
-static struct order pipeline_recall(struct pipeline *c)
+static struct errand pipeline_recall(struct pipeline *c)
 {
-    struct order o = {.form = MGET, .family = (enum family)(c->recalled % FAMILIES), .n = KEYS};
-    o.era = c->recalled++ / FAMILIES;
-    o.asked = ++c->all->moment;
+    struct errand e = {.form = MGET, .family = (enum family)(c->recalled % FAMILIES), .n = KEYS};
+    e.era = c->recalled++ / FAMILIES;
+    e.asked = ++c->all->moment;
     for (uint32_t i = 0; i < KEYS; i++) {
-        o.steps[i].key = i;
+        e.steps[i].key = i;
     }
-    return o;
+    return e;
 }
 
 static bool pipeline_has_more(const struct pipeline *c)
@@ -388,15 +388,15 @@ static bool pipeline_has_more(const struct pipeline *c)
 }
 
 /* A line of words for each request. */
-static void pipeline_put_lines(const struct pipeline *c, const struct order *o, struct buf *out)
+static void pipeline_put_lines(const struct pipeline *c, const struct errand *e, struct buf *out)
 {
     static const char *const heads[] = {[ALONE] = "", [MGET] = "MGET", [MSET] = "MSET", [EXEC] = "MULTI\n"};
     static const char *const tails[] = {[ALONE] = "", [MGET] = "\n", [MSET] = "\n", [EXEC] = "EXEC\n"};
-    bool has_names = o->form == ALONE || o->form == EXEC;
-    buf_put_text(out, heads[o->form]);
-    for (uint32_t i = 0; i < o->n; i++) {
-        const struct step *step = &o->steps[i];
-        buf_printf(out, "%s %s", has_names ? verbs[step->verb].name : "", pipeline_key(c, o, step->key).text);
+    bool has_names = e->form == ALONE || e->form == EXEC;
+    buf_put_text(out, heads[e->form]);
+    for (uint32_t i = 0; i < e->n; i++) {
+        const struct step *step = &e->steps[i];
+        buf_printf(out, "%s %s", has_names ? verbs[step->verb].name : "", pipeline_key(c, e, step->key).text);
         if (step->verb == APPEND) {
             buf_put_text(out, " x");
         } else if (step->verb != GET && step->verb != DEL) {
@@ -404,14 +404,14 @@ static void pipeline_put_lines(const struct pipeline *c, const struct order *o, 
         }
         buf_put_text(out, has_names ? "\n" : "");
     }
-    buf_put_text(out, tails[o->form]);
+    buf_put_text(out, tails[e->form]);
 }
 
-static void pipeline_put(const struct pipeline *c, const struct order *o, struct buf *out)
+static void pipeline_put(const struct pipeline *c, const struct errand *e, struct buf *out)
 {
     struct buf lines = {0};
     struct slice line;
-    pipeline_put_lines(c, o, &lines);
+    pipeline_put_lines(c, e, &lines);
     for (struct slice rest = buf_slice(&lines); slice_cut(&rest, '\n', &line);) {
         dkv_err err = resp_put_line(out, line);
         ensure(err == DKV_OK);

@@ -175,7 +175,7 @@ START_TEST(a_leader_that_gets_too_many_writes_makes_no_outage)
     for (size_t i = 0; i < 40; i++) {
         all[i] = (struct asked){.done = true};
     }
-    for (uint64_t end = world->now_ms + UINT64_C(20) * WORLD_ELECTION_MS; world->now_ms < end;) {
+    for (uint64_t end = world->now_ms + UINT64_C(40) * WORLD_ELECTION_MS; world->now_ms < end;) {
         for (struct asked *a = all; a < all + 40; a++) {
             if (a->done) {
                 ck_assert(a->reply.err == DKV_OK || world->now_ms >= a->call.came_ms + WORLD_ELECTION_MS);

@@ -204,6 +204,7 @@ START_TEST(the_log_of_a_slow_follower_falls_behind_with_its_state)
         ck_assert_uint_ge(seat->owed, known); /* also after an append that it has refused */
     }
     ck_assert_uint_lt(status(follower)->last + APPLY_BEHIND_ENTRIES / 2, status(leader)->last);
+    net_sim_calm(w->net);
     pass_ms(w, WORLD_HEARTBEAT_MS); /* it hears of the last commit */
     check_health(follower, "shard 1 is far behind here, with entries that take long to apply");
     pass_ms(w, 10000);

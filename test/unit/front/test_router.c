@@ -569,7 +569,9 @@ START_TEST(the_leaders_memory_decides_and_followers_apply_whatever_was_taken)
     struct asked a;
     struct request p = put("k", "v");
     uint32_t leader = world_leader(w, 1);
-    net_sim_calm(w->net); /* the write comes before the followers' word that they are full */
+    /* The write comes before the followers' word that they are full. */
+    net_sim_calm(w->net);
+    w->hosts[leader == 3 ? 2 : 3].pause_until = w->now_ms + 10;
     for (uint32_t node = 1; node <= 3; node++) {
         limit(w, node, 0, 0, node == leader ? 0 : 1);
     }

@@ -128,6 +128,7 @@ START_TEST(a_session_read_waits_for_a_replica_that_lags_a_little)
     struct someone r = {.w = running(3, 1)};
     uint32_t leader = world_leader(r.w, 1);
     uint32_t node = follower_of(r.w, 1);
+    net_sim_calm(r.w->net);
     reader_put(&r, leader, "k", "old");
     pass_ms(r.w, 500);
     cut_link(r.w, leader, node, true);
