@@ -569,14 +569,15 @@ START_TEST(the_leaders_memory_decides_and_followers_apply_whatever_was_taken)
     struct asked a;
     struct request p = put("k", "v");
     uint32_t leader = world_leader(w, 1);
-    /* The write comes before the followers' word that they are full. */
-    net_sim_calm(w->net);
-    w->hosts[leader == 3 ? 2 : 3].pause_until = w->now_ms + 10;
     for (uint32_t node = 1; node <= 3; node++) {
         limit(w, node, 0, 0, node == leader ? 0 : 1);
+        node_limit_memory(w->hosts[node].node, UINT64_MAX); /* no word that it is full overtakes the write */
     }
     ask(w, leader == 1 ? 2 : 1, &p, &a);
     ck_assert_int_eq(a.reply.err, DKV_OK);
+    for (uint32_t node = 1; node <= 3; node++) {
+        limit(w, node, 0, 0, node == leader ? 0 : 1);
+    }
     for (uint64_t end = w->now_ms + 1000; w->now_ms < end;) {
         world_step(w, end);
     }
