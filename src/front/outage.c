@@ -33,13 +33,20 @@ bool outage_admit(struct router_call *call)
     return false;
 }
 
-/* A leader that is only too busy answers the probes for a detour. A node that is starting has not tried. */
+/* A node that is starting has not tried. And a leader that refuses is there: the probes for a detour would
+ * show that, too, but none go out while it is known, so two of its refusals may have none between them. */
+static bool outage_lacked_leader(const struct router_call *call, const struct reply *reply)
+{
+    bool is_of_leader = reply->forwarded && slice_eq(reply->leader, reply->node);
+    return reply->err == DKV_UNAVAILABLE && !is_of_leader && node_is_voting(router_node(call->router));
+}
+
 void outage_note(const struct router_call *call, const struct reply *reply)
 {
     struct router *r = call->router;
     if (write_is_settled(reply->err) && (call->tries_leader || detour_is_probe(call))) {
         r->outages[call->shard] = (struct outage){0};
-    } else if (call->tries_leader && reply->err == DKV_UNAVAILABLE && node_is_voting(r->config.node)) {
+    } else if (call->tries_leader && outage_lacked_leader(call, reply)) {
         struct outage *o = &r->outages[call->shard];
         uint64_t now = router_now(r);
         bool goes_on = o->last_ms != 0 && now < o->last_ms + OUTAGE_GAP_ELECTIONS * r->config.election_ms;

@@ -189,6 +189,39 @@ START_TEST(a_leader_that_gets_too_many_writes_makes_no_outage)
 }
 END_TEST
 
+/* The node has learned of the leader anew before each call, so no probe went out between two refusals. */
+START_TEST(nor_do_its_refusals_alone)
+{
+    static char large[VALUE_BYTES_MAX + 1];
+    static struct asked all[40];
+    struct asked a;
+    uint32_t node = 1;
+    memset(large, 'x', sizeof large - 1);
+    struct request p = put("k", large);
+    world = running_large(4, 1);
+    net_sim_calm(world->net);
+    uint32_t leader = world_leader(world, TROUBLED);
+    while (world_replica(world, node, TROUBLED) != NULL) {
+        node++;
+    }
+    for (uint32_t i = 1; i <= 4; i++) {
+        world->hosts[i].write_ms = 2000;
+    }
+    for (size_t i = 0; i < 40; i++) {
+        ask_begin(world, leader, p, &all[i]);
+    }
+    p.timeout_ms = 2 * WORLD_ELECTION_MS; /* too little for a second try */
+    for (uint64_t end = world->now_ms + UINT64_C(4) * WORLD_ELECTION_MS; world->now_ms < end;) {
+        node_hint(world->hosts[node].node, TROUBLED, leader);
+        ask(world, node, &p, &a);
+        ck_assert_str_eq(a.detail, "the shard gets more writes than its replicas store in time");
+    }
+    const struct request g = get("k", READ_LINEARIZABLE);
+    ask(world, node, &g, &a);
+    ck_assert_int_eq(a.reply.err, DKV_NOT_FOUND);
+}
+END_TEST
+
 /* Their node is cut off from the leader alone, and they give up before a way round has been found. */
 START_TEST(calls_with_little_time_make_no_outage_of_a_shard_that_can_be_reached)
 {
@@ -225,6 +258,7 @@ Suite *apart_suite(void)
     tcase_add_loop_test(t, calls_one_after_the_other_do_not_each_wait_for_a_leader_that_is_long_gone, 0, 8);
     tcase_add_test(t, a_node_that_waits_to_join_knows_of_no_outage);
     tcase_add_test(t, a_leader_that_gets_too_many_writes_makes_no_outage);
+    tcase_add_test(t, nor_do_its_refusals_alone);
     tcase_add_test(t, calls_with_little_time_make_no_outage_of_a_shard_that_can_be_reached);
     suite_add_tcase(s, t);
     return s;
