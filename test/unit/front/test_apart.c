@@ -166,6 +166,7 @@ START_TEST(a_leader_that_gets_too_many_writes_makes_no_outage)
     uint32_t node = 1;
     memset(large, 'x', sizeof large - 1);
     world = running_large(4, 1);
+    net_sim_calm(world->net); /* else these writes may fill all its links, and it does reach no leader */
     while (world_replica(world, node, TROUBLED) != NULL) {
         node++;
     }
