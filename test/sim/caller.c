@@ -42,22 +42,10 @@ struct caller *caller_new(struct world *w, uint64_t timeout_ms, uint32_t first, 
 
 /* ---- connections -------------------------------------------------------------------------------------- */
 
-static void dropped(struct stream *s, dkv_err err)
-{
-    (void)s;
-    (void)err;
-}
-
-static const struct stream_events dropped_events = {.on_close = dropped};
-
 static void caller_drop(struct caller *c, unsigned conn)
 {
-    struct stream *s = c->streams[conn];
-    if (s != NULL) {
-        c->streams[conn] = NULL;
-        s->events = &dropped_events;
-        s->ops->close(s, false);
-    }
+    world_hang_up(c->streams[conn]);
+    c->streams[conn] = NULL;
 }
 
 static unsigned caller_conn(const struct caller *c, const struct stream *s)

@@ -110,21 +110,10 @@ struct pipelines *pipelines_new(struct sim *s, bool take_part)
     return p;
 }
 
-static void dropped(struct stream *s, dkv_err err)
-{
-    (void)s;
-    (void)err;
-}
-
 void pipelines_free(struct pipelines *p)
 {
-    static const struct stream_events dropped_events = {.on_close = dropped};
     for (uint32_t i = 0; i < p->count; i++) {
-        struct stream *s = p->clients[i].stream;
-        if (s != NULL) {
-            s->events = &dropped_events;
-            s->ops->close(s, false);
-        }
+        world_hang_up(p->clients[i].stream);
         buf_fini(&p->clients[i].in);
     }
     history_free(p->history);

@@ -587,6 +587,21 @@ struct stream *world_connect(struct world *w, uint32_t id)
     return near;
 }
 
+static void on_hung_up(struct stream *s, dkv_err err)
+{
+    (void)s;
+    (void)err;
+}
+
+void world_hang_up(struct stream *s)
+{
+    static const struct stream_events events = {.on_close = on_hung_up};
+    if (s != NULL) {
+        s->events = &events;
+        s->ops->close(s, false);
+    }
+}
+
 static void world_dialed(struct world *w, struct dial *d)
 {
     struct host *from = &w->hosts[d->from];

@@ -129,6 +129,9 @@ void world_leave_room(struct memdisk *m, uint64_t bytes);
 /* A client's connection to its port; it may be given up by closing it. NULL: nobody listens. */
 struct stream *world_connect(struct world *w, uint32_t id);
 
+/* Close it; its owner hears nothing more of it. NULL is fine. */
+void world_hang_up(struct stream *s);
+
 /* What is in one of its directories. */
 struct world_usage {
     size_t files;

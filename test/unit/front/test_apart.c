@@ -157,22 +157,30 @@ START_TEST(a_node_that_waits_to_join_knows_of_no_outage)
 }
 END_TEST
 
-/* Through a node without the shard, which forgets a leader that refuses. */
-START_TEST(a_leader_that_gets_too_many_writes_makes_no_outage)
+static char large[VALUE_BYTES_MAX + 1];
+
+/* Four nodes whose disks are slow. Returns the one without the shard. */
+static uint32_t begin_overloaded(void)
 {
-    static char large[VALUE_BYTES_MAX + 1];
-    static struct asked all[40];
-    unsigned refused = 0;
     uint32_t node = 1;
     memset(large, 'x', sizeof large - 1);
     world = running_large(4, 1);
-    net_sim_calm(world->net); /* else these writes may fill all its links, and it does reach no leader */
+    net_sim_calm(world->net); /* else long writes may fill all its links, and it does reach no leader */
     while (world_replica(world, node, TROUBLED) != NULL) {
         node++;
     }
     for (uint32_t i = 1; i <= 4; i++) {
         world->hosts[i].write_ms = 2000;
     }
+    return node;
+}
+
+/* Through a node without the shard, which forgets a leader that refuses. */
+START_TEST(a_leader_that_gets_too_many_writes_makes_no_outage)
+{
+    static struct asked all[40];
+    unsigned refused = 0;
+    uint32_t node = begin_overloaded();
     for (size_t i = 0; i < 40; i++) {
         all[i] = (struct asked){.done = true};
     }
@@ -193,21 +201,11 @@ END_TEST
 /* The node has learned of the leader anew before each call, so no probe went out between two refusals. */
 START_TEST(nor_do_its_refusals_alone)
 {
-    static char large[VALUE_BYTES_MAX + 1];
     static struct asked all[40];
     struct asked a;
-    uint32_t node = 1;
-    memset(large, 'x', sizeof large - 1);
-    struct request p = put("k", large);
-    world = running_large(4, 1);
-    net_sim_calm(world->net);
+    uint32_t node = begin_overloaded();
     uint32_t leader = world_leader(world, TROUBLED);
-    while (world_replica(world, node, TROUBLED) != NULL) {
-        node++;
-    }
-    for (uint32_t i = 1; i <= 4; i++) {
-        world->hosts[i].write_ms = 2000;
-    }
+    struct request p = put("k", large);
     for (size_t i = 0; i < 40; i++) {
         ask_begin(world, leader, p, &all[i]);
     }
