@@ -129,7 +129,8 @@ expect 0 ctl_at "$follower" get "$key"
 serves_itself "$follower" "$key" || fail "$follower does not serve $key itself"
 begin=$(now_ms)
 node_signal STOP "$follower"
-wait_until 10 "3 seconds of pause" eval '(($(now_ms) - begin >= 3000))'
+paused_enough() { (($(now_ms) - begin >= 3000)); }
+wait_until 10 "3 seconds of pause" paused_enough
 expect_out OK ctl_but "$follower" --session "$session" put "$key" newer
 node_signal CONT "$follower"
 meta stale_ms ctl_at "$follower" -c stale -o json get --meta "$key"

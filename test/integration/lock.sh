@@ -36,8 +36,7 @@ done
 
 # Each holder writes two lines; between them no other may.
 hold() { # WHO
-    local i
-    for i in {1..8}; do
+    for _ in {1..8}; do
         ctl -t 20s lock "$lock" --ttl 5s --wait 60s -- sh -c "echo begin $1 >>'$DIR/held'; sleep 0.1; echo end $1 >>'$DIR/held'"
     done
 }

@@ -20,6 +20,7 @@ __attribute__((noinline, unused)) static void asserts_mark(const char *file, int
     }
 }
 
-#define _mark_point asserts_mark /* NOLINT(bugprone-reserved-identifier): Check's name */
+/* NOLINTNEXTLINE(clang-diagnostic-reserved-macro-identifier): Check's name */
+#define _mark_point asserts_mark
 
 #endif
