@@ -33,6 +33,7 @@ is_found_without lease 'rule lock is broken'
 is_found_without cursor 'rule (page|session|bound) is broken'
 is_found_without ttl 'rule (page|session|bound|ttl) is broken'
 is_found_without order 'with a later command|not linearizable: key "[{]?r'
+is_found_without compare 'but its EXEC was done at'
 is_found_without doubt 'not linearizable: key "[{]?r'
 seeds=20 is_found_without detour 'has served no (cursor of a watch|event)' --lasting 'one link'
 expect 0 "$BIN/dkv-sim" --seed 1 --count "$seeds"

@@ -4,8 +4,8 @@
  * and nothing of connections. So the order of asking is shown in two ways:
  *
  *   own keys      have one client. Its steps are noted as if each had been asked when it was answered.
- *                 But a read of several shards may be older than one that was sent with it (dkvd(8)): reads
- *                 of keys without a tag are only behind the last write.
+ *                 But a read of several shards may be older than one that was sent with it (dkvd(8)): an
+ *                 MGET of keys without a tag is only behind the last write.
  *   shared keys   only grow. Steps are noted with their real times, and no client may see one shrink.
  *
  * All values are numbers, or stand for their length: then APPEND is an incr. Keys are written for one era, or
@@ -52,7 +52,8 @@ struct errand {
     enum form form;
     enum family family;
     uint64_t era;
-    uint64_t asked; /* a moment of the history */
+    uint64_t asked;  /* a moment of the history */
+    bool is_guarded; /* an EXEC: its first step is a GET, of a key that is watched and read before MULTI */
     uint32_t n;
     struct step steps[KEYS];
 };
@@ -154,10 +155,12 @@ static uint64_t pipeline_begin(struct pipeline *c, const struct errand *e, const
     if (e->family != OWN_LOOSE) {
         return e->family == SHARED_TAGGED ? e->asked : now;
     }
-    if (step->verb == GET) {
+    if (e->form == MGET) {
         return e->asked > c->written[step->key] ? e->asked : c->written[step->key] + 1;
     }
-    c->written[step->key] = now;
+    if (step->verb != GET) {
+        c->written[step->key] = now;
+    }
     return now;
 }
 
@@ -191,8 +194,16 @@ static void pipeline_note(struct pipeline *c, const struct errand *e, const stru
               key.text, (long long)step->number, outcome, (long long)said.n, (unsigned long long)now);
 }
 
+/* A read in the end that has failed is asked again, with all behind it. */
+static void pipeline_miss(struct pipeline *c, const struct errand *e)
+{
+    uint64_t place = e->era * FAMILIES + e->family;
+    c->recalled = place < c->recalled ? place : c->recalled;
+}
+
 static void pipeline_fail(struct pipeline *c, const struct errand *e, enum model_outcome outcome)
 {
+    pipeline_miss(c, e);
     for (uint32_t i = 0; i < e->n; i++) {
         pipeline_note(c, e, &e->steps[i], outcome, model_missing());
     }
@@ -230,7 +241,7 @@ static bool answer_is_whole(struct slice in, int64_t lines)
 {
     struct slice line;
     for (; lines > 0 && answer_line(&in, &line); lines--) {
-        if (line.data[0] == '*') {
+        if (line.data[0] == '*' && answer_count(line) > 0) {
             lines += answer_count(line);
         } else if (line.data[0] == '$' && answer_count(line) >= 0) {
             lines++;
@@ -267,29 +278,61 @@ static enum model_outcome answer_refusal(const struct errand *e, struct slice li
     return is_partial || slice_has_prefix(line, slice_str("-UNKNOWN")) ? MODEL_UNKNOWN : MODEL_FAIL;
 }
 
+/* What a WATCH and the GET behind it were told. Either may be refused, and EXEC comes all the same. */
+struct guard {
+    bool watches;
+    bool has_read;
+    struct model_value read;
+};
+
+static struct guard answer_guard(struct slice *in)
+{
+    struct guard g = {.watches = answer_next(in).data[0] == '+'};
+    struct slice line = answer_next(in);
+    g.has_read = line.data[0] != '-';
+    g.read = g.has_read ? answer_value(line, in) : model_missing();
+    return g;
+}
+
+/* The transaction was carried out; rest: what its steps were told. */
+static void pipeline_hold_to(struct pipeline *c, const struct errand *e, struct guard g, struct slice rest)
+{
+    struct slice line = answer_next(&rest);
+    struct model_value found = answer_value(line, &rest);
+    if (found.kind != g.read.kind || found.n != g.read.n) {
+        sim_violation(c->all->sim, "%s watched %s and read %lld, but its EXEC was done at %lld", c->name,
+                      pipeline_key(c, e, e->steps[0].key).text, (long long)g.read.n, (long long)found.n);
+    }
+}
+
 /* False: its answer is not whole yet. */
 static bool pipeline_hear(struct pipeline *c, const struct errand *e, struct slice *in)
 {
     uint32_t before = e->form == EXEC ? 1 + e->n : 0; /* +OK, and +QUEUED for each */
-    if (!answer_is_whole(*in, before + 1)) {
+    if (!answer_is_whole(*in, (e->is_guarded ? 2 : 0) + before + 1)) {
         return false;
     }
+    struct guard guard = e->is_guarded ? answer_guard(in) : (struct guard){.watches = false};
     struct slice line = answer_next(in);
     for (; before > 0; before--) {
         ensure(line.data[0] == '+');
         line = answer_next(in);
     }
-    if (line.data[0] == '-') {
+    if (line.data[0] == '-' || (guard.watches && slice_eq(line, slice_str("*-1")))) {
         sim_trace(c->all->sim, "%s: %.*s", c->name, (int)line.len, (const char *)line.data);
         pipeline_fail(c, e, answer_refusal(e, line));
         return true;
     }
     bool has_each = e->form == MGET || e->form == EXEC;
     ensure(!has_each || answer_count(line) == e->n);
+    if (guard.watches && guard.has_read) {
+        pipeline_hold_to(c, e, guard, *in);
+    }
     for (uint32_t i = 0; i < e->n; i++) {
         struct slice first = has_each ? answer_next(in) : line;
         if (first.data[0] == '-') { /* an MGET whose answer has begun */
             ensure(e->form == MGET);
+            pipeline_miss(c, e);
             continue;
         }
         pipeline_note(c, e, &e->steps[i], MODEL_OK, answer_value(first, in));
@@ -357,6 +400,7 @@ static struct errand pipelines_choose(struct pipelines *p)
     for (uint32_t i = 0; i < e.n; i++) {
         e.steps[i] = pipelines_choose_step(p, &e);
     }
+    e.is_guarded = e.form == EXEC && e.steps[0].verb == GET;
     return e;
 }
 
@@ -382,6 +426,10 @@ static void pipeline_put_lines(const struct pipeline *c, const struct errand *e,
     static const char *const heads[] = {[ALONE] = "", [MGET] = "MGET", [MSET] = "MSET", [EXEC] = "MULTI\n"};
     static const char *const tails[] = {[ALONE] = "", [MGET] = "\n", [MSET] = "\n", [EXEC] = "EXEC\n"};
     bool has_names = e->form == ALONE || e->form == EXEC;
+    if (e->is_guarded) {
+        struct key_name key = pipeline_key(c, e, e->steps[0].key);
+        buf_printf(out, "WATCH %s\nGET %s\n", key.text, key.text);
+    }
     buf_put_text(out, heads[e->form]);
     for (uint32_t i = 0; i < e->n; i++) {
         const struct step *step = &e->steps[i];
