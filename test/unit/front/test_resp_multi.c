@@ -461,6 +461,23 @@ START_TEST(without_a_quorum_nothing_is_watched_or_done)
 }
 END_TEST
 
+/* As the manual warns. */
+START_TEST(a_watch_that_found_no_leader_guards_nothing)
+{
+    for (uint32_t node = 2; node <= 4; node++) {
+        world_kill(hall.world, node, false);
+    }
+    hall_pass(&hall, 2000);
+    ck_assert_msg(strncmp(ASK("WATCH {t}k"), "-CLUSTERDOWN ", 13) == 0, "%s", guest.text);
+    for (uint32_t node = 2; node <= 4; node++) {
+        world_start(hall.world, node);
+    }
+    hall_pass(&hall, 5000);
+    ck_assert_str_eq(ask_lines(&other, "SET {t}k 1\n"), "+OK");
+    ck_assert_str_eq(ASK("MULTI\nGET {t}k\nEXEC"), "+OK +QUEUED *1 $1 1");
+}
+END_TEST
+
 /* ---- bounds ------------------------------------------------------------------------------------------- */
 
 START_TEST(what_exec_keeps_until_its_answer_counts)
@@ -683,6 +700,7 @@ Suite *resp_multi_suite(void)
     tcase_add_test(t, two_who_count_with_watch_lose_nothing);
     tcase_add_test(t, a_key_that_cannot_be_read_is_not_watched_as_a_missing_one);
     tcase_add_test(t, without_a_quorum_nothing_is_watched_or_done);
+    tcase_add_test(t, a_watch_that_found_no_leader_guards_nothing);
     tcase_add_test(t, a_command_that_a_transaction_cannot_have_whole_is_not_in_it);
     tcase_add_test(t, whether_keys_are_there_can_be_asked_beside_many_writes);
     tcase_add_test(t, a_time_to_live_may_be_over_when_its_command_is_answered);
