@@ -272,7 +272,7 @@ END_TEST
 
 START_TEST(snapshots_of_several_shards_write_about_as_much_as_the_log)
 {
-    const uint64_t stored = 16 << 20;
+    const unsigned stored = 16 << 20;
     const uint64_t round = stored + 4 * EVENTS_BYTES_MAX;
     begin_large(4, 1 << 20);
     const struct snapshots_stats *stats = snapshots_stats(world->hosts[1].node->snapshots);
