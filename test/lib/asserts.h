@@ -20,7 +20,6 @@ __attribute__((noinline, unused)) static void asserts_mark(const char *file, int
     }
 }
 
-/* NOLINTNEXTLINE(clang-diagnostic-reserved-macro-identifier): Check's name */
-#define _mark_point asserts_mark
+#define _mark_point asserts_mark /* NOLINT(bugprone-reserved-identifier): Check's name */
 
 #endif

@@ -92,7 +92,7 @@ void forgetful_set_doubt(bool off)
 }
 
 /* The linker's names: __real_ is the store's own, __wrap_ is what everybody else calls.
- * NOLINTBEGIN(clang-diagnostic-reserved-identifier) */
+ * NOLINTBEGIN(bugprone-reserved-identifier) */
 enum answers_verdict __real_answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
                                          struct state_result *out);
 enum answers_verdict __wrap_answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
@@ -224,4 +224,4 @@ void __wrap_resp_put_refusal(const struct resp_out *out, enum op op, const struc
     told.err = doubt_is_off && reply->err == DKV_UNKNOWN ? DKV_UNAVAILABLE : reply->err;
     __real_resp_put_refusal(out, op, &told);
 }
-/* NOLINTEND(clang-diagnostic-reserved-identifier) */
+/* NOLINTEND(bugprone-reserved-identifier) */

@@ -74,8 +74,7 @@ struct twin {
     uint64_t *leaders; /* by term: replica id; 0: none */
     size_t leaders_cap;
     struct state *state;  /* a shard's, or NULL */
-    uint64_t keys;        /* hash of its keys */
-    uint64_t events;      /* and of its events, */
+    uint64_t events;      /* hash of its events, */
     uint64_t events_gone; /* of which those up to there had gone */
     struct meta *meta;    /* group 0's, or NULL */
     bool flipped;         /* a replica's memory failed: states may differ */

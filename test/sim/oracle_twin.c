@@ -99,32 +99,19 @@ uint64_t twin_hash_write(struct slice key, const struct slice *value)
 
 /* ---- states ------------------------------------------------------------------------------------------- */
 
-/* Hashes of tables and of events are sums, so that the twin need not go through all keys and events again
- * after each entry. Those of replicas are made anew whenever they are compared. */
-
-static uint64_t twin_hash_record(enum state_table table, const struct record *r) /* r NULL: none */
+/* Of everything but events, which are far more than all else. */
+static uint64_t twin_hash_tables(const struct state *s)
 {
-    if (r == NULL) {
-        return 0;
+    uint64_t hash = 0;
+    for (enum state_table t = STATE_KEYS; t < STATE_EVENTS; t++) {
+        struct tree_cursor c;
+        tree_seek(state_tree(s, t), (struct slice){0}, &c);
+        for (const struct record *r = tree_next(&c); r != NULL; r = tree_next(&c)) {
+            struct state_item item = state_item_of(t, r);
+            hash = state_hash_item(hash, &item);
+        }
     }
-    struct state_item item = state_item_of(table, r);
-    return state_hash_item(0, &item);
-}
-
-static uint64_t twin_hash_table(const struct state *s, enum state_table table)
-{
-    uint64_t sum = 0;
-    struct tree_cursor c;
-    tree_seek(state_tree(s, table), (struct slice){0}, &c);
-    for (const struct record *r = tree_next(&c); r != NULL; r = tree_next(&c)) {
-        sum += twin_hash_record(table, r);
-    }
-    return sum;
-}
-
-static uint64_t twin_hash_key(const struct state *s, struct slice key)
-{
-    return twin_hash_record(STATE_KEYS, tree_find(s->keys, key));
+    return hash;
 }
 
 static bool twin_add_event(void *ctx, const struct event *e)
@@ -135,6 +122,7 @@ static bool twin_add_event(void *ctx, const struct event *e)
     return true;
 }
 
+/* A sum, so that those of a further entry are added to it. */
 static uint64_t twin_hash_events(const struct state *s, uint64_t from)
 {
     uint64_t sum = 0;
@@ -142,22 +130,16 @@ static uint64_t twin_hash_events(const struct state *s, uint64_t from)
     return sum;
 }
 
-static uint64_t twin_hash_state(const struct state *s, uint64_t keys, uint64_t events)
+static uint64_t twin_hash_state(const struct state *s, uint64_t events)
 {
-    uint64_t hash = mix(mix(keys, events_gone(state_events(s))), events);
-    for (enum state_table t = STATE_KEYS + 1; t < STATE_EVENTS; t++) {
-        hash = mix(hash, twin_hash_table(s, t));
-    }
-    return hash;
+    return mix(mix(twin_hash_tables(s), events_gone(state_events(s))), events);
 }
 
 uint64_t twin_state_hash(const struct state *state, const struct meta *meta)
 {
-    if (state == NULL) {
-        return hash64(meta_map(meta));
-    }
-    return twin_hash_state(state, twin_hash_table(state, STATE_KEYS),
-                           twin_hash_events(state, events_gone(state_events(state)) + 1));
+    return state == NULL
+               ? hash64(meta_map(meta))
+               : twin_hash_state(state, twin_hash_events(state, events_gone(state_events(state)) + 1));
 }
 
 /* The same of the twin's own state, to which the entry at index was applied just now. */
@@ -170,7 +152,7 @@ static uint64_t twin_own_hash(struct twin *t, uint64_t index)
     bool fewer = gone != t->events_gone; /* or the first */
     t->events = fewer ? twin_hash_events(t->state, gone + 1) : t->events + twin_hash_events(t->state, index);
     t->events_gone = gone;
-    return twin_hash_state(t->state, t->keys, t->events);
+    return twin_hash_state(t->state, t->events);
 }
 
 /* ---- entries ------------------------------------------------------------------------------------------ */
@@ -185,11 +167,8 @@ static uint64_t twin_command(struct twin *t, uint64_t index, struct slice data)
         meta_apply(t->meta, index, &c, &result);
         return 0;
     }
-    bool is_put = c.op == COMMAND_PUT;
-    uint64_t others = is_put ? t->keys - twin_hash_key(t->state, c.key) : 0;
     state_apply(t->state, index, &c, &result);
-    t->keys = is_put ? others + twin_hash_key(t->state, c.key) : twin_hash_table(t->state, STATE_KEYS);
-    return twin_hash_write(c.key, is_put ? &c.value : NULL);
+    return twin_hash_write(c.key, c.op == COMMAND_PUT ? &c.value : NULL);
 }
 
 void twin_apply(struct oracle *o, uint32_t group, const struct shadow_entry *shadow,

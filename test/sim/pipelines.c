@@ -84,7 +84,7 @@ struct pipelines {
 };
 
 /* Redis has no word for a timeout, and the usual one would outlast nearly every fault here. */
-/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker's names */
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names */
 void __real_router_submit(struct router *r, struct router_call *call);
 void __wrap_router_submit(struct router *r, struct router_call *call);
 
@@ -95,7 +95,7 @@ void __wrap_router_submit(struct router *r, struct router_call *call)
     }
     __real_router_submit(r, call);
 }
-/* NOLINTEND(clang-diagnostic-reserved-identifier) */
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 struct pipelines *pipelines_new(struct sim *s, bool take_part)
 {

@@ -31,7 +31,7 @@ static bool broken(const char *promise)
 }
 
 /* The linker's names: __real_ is dkvd's own, __wrap_ is what everybody else calls.
- * NOLINTBEGIN(clang-diagnostic-reserved-identifier) */
+ * NOLINTBEGIN(bugprone-reserved-identifier) */
 bool __real_replica_wants_round(const struct replica *r, bool rested);
 bool __wrap_replica_wants_round(const struct replica *r, bool rested);
 void __real_promise_make(struct router_call *call, struct replica *replica, enum consistency given);
@@ -179,4 +179,4 @@ void __wrap_watch_route(struct router_call *call)
         __real_watch_route(call);
     }
 }
-/* NOLINTEND(clang-diagnostic-reserved-identifier) */
+/* NOLINTEND(bugprone-reserved-identifier) */
