@@ -52,11 +52,16 @@ struct errand {
     enum form form;
     enum family family;
     uint64_t era;
-    uint64_t asked;  /* a moment of the history */
-    bool is_guarded; /* an EXEC: its first step is a GET, of a key that is watched and read before MULTI */
+    uint64_t asked; /* a moment of the history */
     uint32_t n;
     struct step steps[KEYS];
 };
+
+/* The key of its first step is watched and read before MULTI. */
+static bool errand_is_guarded(const struct errand *e)
+{
+    return e->form == EXEC && e->steps[0].verb == GET;
+}
 
 struct pipeline {
     struct pipelines *all;
@@ -299,7 +304,7 @@ static void pipeline_hold_to(struct pipeline *c, const struct errand *e, struct 
 {
     struct slice line = answer_next(&rest);
     struct model_value found = answer_value(line, &rest);
-    if (found.kind != g.read.kind || found.n != g.read.n) {
+    if (!model_same(found, g.read)) {
         sim_violation(c->all->sim, "%s watched %s and read %lld, but its EXEC was done at %lld", c->name,
                       pipeline_key(c, e, e->steps[0].key).text, (long long)g.read.n, (long long)found.n);
     }
@@ -309,10 +314,10 @@ static void pipeline_hold_to(struct pipeline *c, const struct errand *e, struct 
 static bool pipeline_hear(struct pipeline *c, const struct errand *e, struct slice *in)
 {
     uint32_t before = e->form == EXEC ? 1 + e->n : 0; /* +OK, and +QUEUED for each */
-    if (!answer_is_whole(*in, (e->is_guarded ? 2 : 0) + before + 1)) {
+    if (!answer_is_whole(*in, (errand_is_guarded(e) ? 2 : 0) + before + 1)) {
         return false;
     }
-    struct guard guard = e->is_guarded ? answer_guard(in) : (struct guard){.watches = false};
+    struct guard guard = errand_is_guarded(e) ? answer_guard(in) : (struct guard){.watches = false};
     struct slice line = answer_next(in);
     for (; before > 0; before--) {
         ensure(line.data[0] == '+');
@@ -400,7 +405,6 @@ static struct errand pipelines_choose(struct pipelines *p)
     for (uint32_t i = 0; i < e.n; i++) {
         e.steps[i] = pipelines_choose_step(p, &e);
     }
-    e.is_guarded = e.form == EXEC && e.steps[0].verb == GET;
     return e;
 }
 
@@ -426,7 +430,7 @@ static void pipeline_put_lines(const struct pipeline *c, const struct errand *e,
     static const char *const heads[] = {[ALONE] = "", [MGET] = "MGET", [MSET] = "MSET", [EXEC] = "MULTI\n"};
     static const char *const tails[] = {[ALONE] = "", [MGET] = "\n", [MSET] = "\n", [EXEC] = "EXEC\n"};
     bool has_names = e->form == ALONE || e->form == EXEC;
-    if (e->is_guarded) {
+    if (errand_is_guarded(e)) {
         struct key_name key = pipeline_key(c, e, e->steps[0].key);
         buf_printf(out, "WATCH %s\nGET %s\n", key.text, key.text);
     }
