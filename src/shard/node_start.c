@@ -93,6 +93,23 @@ static void node_on_disk_failure(void *ctx, dkv_err err)
     node_fatal(n, FATAL_STORAGE, &why);
 }
 
+static void node_on_unreadable(void *ctx, struct replica *r, uint64_t index, dkv_err err)
+{
+    struct node *n = ctx;
+    struct buf why = {0};
+    buf_printf(&why, "entry %llu of shard %u ", (unsigned long long)index, replica_shard(r));
+    if (err == DKV_UNSUPPORTED) {
+        buf_put_text(&why, "is a command that this program does not know: start this node with a newer one");
+        node_fatal(n, FATAL_VERSION, &why);
+        return;
+    }
+    buf_printf(&why,
+               "is no command; if other replicas have got past it, bring the node back with: dkvctl member "
+               "replace %s; else restore a backup",
+               map_node(n->config.map, n->config.self)->name);
+    node_fatal(n, FATAL_STORAGE, &why);
+}
+
 /* ---- voting ------------------------------------------------------------------------------------------- */
 
 /* Is the log that was found that of the replica this node is to have now? A first replica is founded with the
@@ -150,6 +167,7 @@ static struct replica *node_make_replica(struct node *n, struct seat *seat)
         .ctx = n,
         .send = node_on_send,
         .on_check = node_on_check,
+        .on_unreadable = node_on_unreadable,
         .on_event = node_on_event,
         .on_role = node_on_role,
         .clock_ms = node_on_clock,

@@ -93,17 +93,6 @@ static void replica_tap(const struct replica *r, const struct effect *e, uint64_
 
 /* ---- applying ----------------------------------------------------------------------------------------- */
 
-static void replica_decode(const struct replica *r, uint64_t index, struct slice data, struct command *out)
-{
-    dkv_err err = command_decode(data, out);
-    if (err != DKV_OK) {
-        /* Skipping it would let this replica diverge from those that know it. */
-        log_error("event=unknown_command group=%u index=%llu err=\"%s\"", r->config.group.id,
-                  (unsigned long long)index, err_text(err));
-        ensure(err == DKV_OK);
-    }
-}
-
 /* c: the entry's, if it is a command. */
 static void replica_apply_to(struct image *image, uint64_t index, const struct command *c,
                              struct state_result *out)
@@ -137,8 +126,11 @@ static bool replica_on_apply(struct replica *r, const struct effect *effect, uin
     struct state_result result = {0};
     struct command c = {.op = 0};
     bool command = e->type == ENTRY_COMMAND;
-    if (command) {
-        replica_decode(r, index, e->data, &c);
+    dkv_err err = command ? command_decode(e->data, &c) : DKV_OK;
+    if (err != DKV_OK) { /* skipping it would let this replica diverge from those that can read it */
+        group_pause_applying(r->group);
+        r->config.on_unreadable(r->config.ctx, r, index, err);
+        return false;
     }
     bool is_timed = command && replica_may_take_long(r, &c);
     if (is_timed && !applying_has_time(a, from_ms)) {
@@ -179,9 +171,8 @@ dkv_err replica_catch_up(const struct replica *r, struct image *image, uint64_t 
         if (e == NULL) {
             return DKV_NOT_FOUND;
         }
-        if (e->type == ENTRY_COMMAND) {
-            replica_decode(r, index, e->data, &c);
-        }
+        dkv_err err = e->type == ENTRY_COMMAND ? command_decode(e->data, &c) : DKV_OK;
+        ensure(err == DKV_OK); /* the replica has applied it */
         replica_apply_to(image, index, e->type == ENTRY_COMMAND ? &c : NULL, &result);
     }
     return DKV_OK;

@@ -46,6 +46,9 @@ struct replica_config {
     void (*send)(void *ctx, struct replica *r, uint64_t to, struct slice body, bool urgent);
     /* A HASH or VERDICT entry was applied (shard/drift.h). May be called from inside replica_new(). */
     void (*on_check)(void *ctx, struct replica *r, uint64_t index, const struct command *c);
+    /* A committed entry is not applied, nor any behind it: err is command_decode()'s. May be called again,
+     * and from inside replica_new(). */
+    void (*on_unreadable)(void *ctx, struct replica *r, uint64_t index, dkv_err err);
     /* Something happened to it: it wants a turn, and its deadline may be another. May be called from inside
      * replica_new(). */
     void (*on_event)(void *ctx, struct replica *r);

@@ -3,6 +3,7 @@
 #include "proto/native.h"
 #include "proto/pack.h"
 #include "shard/node_internal.h"
+#include "shard/replica_internal.h"
 #include "unit/front/ask.h"
 #include "unit/front/suites.h"
 
@@ -606,6 +607,50 @@ START_TEST(a_program_too_old_for_the_clusters_map_ends_itself)
 }
 END_TEST
 
+static const struct {
+    uint8_t bytes[4];
+    enum fatal code;
+    const char *advice;
+} unreadable[] = {
+    {{COMMAND_VERSION_MAX + 1, COMMAND_PUT}, FATAL_VERSION, "newer one"},
+    {{COMMAND_VERSION_MAX, UINT8_MAX}, FATAL_VERSION, "newer one"},
+    {{COMMAND_VERSION_MAX, COMMAND_PUT}, FATAL_STORAGE, "member replace"}, /* without a key */
+};
+
+/* Whoever learns that it is committed ends; the last node may never learn it. Nor does a new start help. */
+START_TEST(an_entry_that_cannot_be_read_ends_a_node_and_is_never_skipped)
+{
+    struct world *w = running(3, 1);
+    struct slice entry = slice_of(unreadable[_i].bytes, sizeof unreadable[_i].bytes);
+    uint64_t index = 0;
+    char place[48];
+    put_keys(w, 1, "v");
+    uint32_t leader = world_leader(w, 1);
+    struct replica *r = world_replica(w, leader, 1);
+    ck_assert_int_eq(group_propose(replica_group(r), node_now(w->hosts[leader].node), &entry, 1, &index),
+                     DKV_OK);
+    replica_drain(r, node_now(w->hosts[leader].node));
+    snprintf(place, sizeof place, "entry %llu of shard 1 ", (unsigned long long)index);
+    for (unsigned life = 0; life < 2; life++) {
+        unsigned ended = 0;
+        pass_ms(w, 3000);
+        for (uint32_t node = 1; node <= 3; node++) {
+            const struct host *h = &w->hosts[node];
+            if (h->up) {
+                ck_assert_uint_lt(state_index(replica_state(world_replica(w, node, 1))), index);
+                continue;
+            }
+            ck_assert_uint_eq(h->ended, unreadable[_i].code);
+            ck_assert_msg(strstr(h->why, place) && strstr(h->why, unreadable[_i].advice), "%s", h->why);
+            ended++;
+            world_start(w, node);
+        }
+        ck_assert_uint_ge(ended, 2);
+    }
+    world_free(w);
+}
+END_TEST
+
 /* No program here writes a map of a level that this one cannot read: the answer is made up. */
 START_TEST(the_guess_of_a_newer_program_ends_nobody_who_asks_for_a_map)
 {
@@ -738,6 +783,8 @@ Suite *cluster_suite(void)
     tcase_add_test(t, before_there_is_a_first_map_no_node_uses_more_than_its_peers_know);
     tcase_add_test(t, the_feature_level_rises_when_the_last_node_runs_the_newer_program);
     tcase_add_test(t, a_program_too_old_for_the_clusters_map_ends_itself);
+    tcase_add_loop_test(t, an_entry_that_cannot_be_read_ends_a_node_and_is_never_skipped, 0,
+                        (int)(sizeof unreadable / sizeof unreadable[0]));
     tcase_add_test(t, the_guess_of_a_newer_program_ends_nobody_who_asks_for_a_map);
     tcase_add_test(t, garbage_is_no_map_of_a_newer_program);
     tcase_add_test(t, a_frame_that_makes_no_sense_is_counted_or_ignored);
