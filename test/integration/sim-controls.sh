@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # The simulator finds what is there to be prevented: a store that takes every copy of a write for a new one, one whose
 # snapshots leave out what it remembers of writes, and those that cheat watchers, scans, transactions and holders of locks,
-# let keys expire early, leave watchers at a replica that is cut off from its leader, or cheat Redis clients.
+# let keys expire early, leave watchers at a replica that is cut off from its leader, or cheat Redis clients and those
+# who write to several shards at once.
 # Plain: what is to be found shows without sanitizers, in a tenth of the time.
 source "$(dirname "$0")/../lib/cluster.sh"
 cluster_init "$@"
@@ -35,6 +36,7 @@ is_found_without ttl 'rule (page|session|bound|ttl) is broken'
 is_found_without order 'with a later command|not linearizable: key "[{]?r'
 is_found_without compare 'but its EXEC was done at'
 is_found_without doubt 'not linearizable: key "[{]?r'
+seeds=60 is_found_without parts 'not linearizable: key "m/'
 seeds=20 is_found_without detour 'has served no (cursor of a watch|event)' --lasting 'one link'
 expect 0 "$BIN/dkv-sim" --seed 1 --count "$seeds"
 expect 0 "$BIN/dkv-sim" --seed 1 --count "$seeds" --lasting 'one link'

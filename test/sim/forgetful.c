@@ -20,6 +20,7 @@ static bool cursor_is_off;
 static bool detour_is_off;
 static bool order_is_off;
 static bool doubt_is_off;
+static bool parts_is_off;
 
 void forgetful_set_lookup(bool off)
 {
@@ -91,6 +92,11 @@ void forgetful_set_doubt(bool off)
     doubt_is_off = off;
 }
 
+void forgetful_set_parts(bool off)
+{
+    parts_is_off = off;
+}
+
 /* The linker's names: __real_ is the store's own, __wrap_ is what everybody else calls.
  * NOLINTBEGIN(bugprone-reserved-identifier) */
 enum answers_verdict __real_answers_look(struct answers *c, const struct write_id *id, uint64_t log_time,
@@ -123,6 +129,8 @@ void __real_order_begin(struct resp_ask *a);
 void __wrap_order_begin(struct resp_ask *a);
 void __real_resp_put_refusal(const struct resp_out *out, enum op op, const struct reply *reply);
 void __wrap_resp_put_refusal(const struct resp_out *out, enum op op, const struct reply *reply);
+bool __real_reply_is_settled(enum op op, const struct reply *reply);
+bool __wrap_reply_is_settled(enum op op, const struct reply *reply);
 void __real_apply_put(struct apply *a);
 void __wrap_apply_put(struct apply *a);
 void __real_state_scan(const struct state *s, struct slice prefix, struct slice from, state_visit_fn visit,
@@ -223,5 +231,10 @@ void __wrap_resp_put_refusal(const struct resp_out *out, enum op op, const struc
     struct reply told = *reply;
     told.err = doubt_is_off && reply->err == DKV_UNKNOWN ? DKV_UNAVAILABLE : reply->err;
     __real_resp_put_refusal(out, op, &told);
+}
+
+bool __wrap_reply_is_settled(enum op op, const struct reply *reply)
+{
+    return (parts_is_off && reply->err == DKV_OK) || __real_reply_is_settled(op, reply);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

@@ -50,4 +50,7 @@ void forgetful_set_order(bool off);
 /* A Redis client is told that nothing was done, when nobody knows. */
 void forgetful_set_doubt(bool off);
 
+/* The answer of one shard to a copy of an mput speaks for all copies, also at the shards that refused it. */
+void forgetful_set_parts(bool off);
+
 #endif

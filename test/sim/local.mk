@@ -31,6 +31,8 @@ dkv_sim_SOURCES = \
 	test/sim/forgetful.h \
 	test/sim/judge.c \
 	test/sim/judge.h \
+	test/sim/loaders.c \
+	test/sim/loaders.h \
 	test/sim/main.c \
 	test/sim/oracle.c \
 	test/sim/oracle.h \
@@ -53,7 +55,8 @@ dkv_sim_SOURCES = \
 dkv_sim_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=answers_look -Wl,--wrap=answers_keep -Wl,--wrap=state_load \
 	-Wl,--wrap=token_find -Wl,--wrap=depends_merge -Wl,--wrap=replica_bound -Wl,--wrap=state_scan \
 	-Wl,--wrap=events_add -Wl,--wrap=apply_holds -Wl,--wrap=locks_holds -Wl,--wrap=apply_expires \
-	-Wl,--wrap=apply_put -Wl,--wrap=detour_way -Wl,--wrap=order_begin -Wl,--wrap=resp_put_refusal -Wl,--wrap=router_submit
+	-Wl,--wrap=apply_put -Wl,--wrap=detour_way -Wl,--wrap=order_begin -Wl,--wrap=resp_put_refusal \
+	-Wl,--wrap=router_submit -Wl,--wrap=reply_is_settled
 dkv_sim_LDADD = libtest.a libchaos.a libclient.a libfront.a libpages.a libshard.a librepl.a libwal.a libpeer.a libstore.a \
 	libhistory.a \
 	libtopo.a libproto.a libbase.a $(RAFT_LIBS) $(MSGPACK_LIBS) $(JANSSON_LIBS) $(XXHASH_LIBS) $(LZ4_LIBS)

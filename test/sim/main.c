@@ -9,10 +9,10 @@
  * over their token, "cause" lets shards forget what they depend on, "age" lets replicas claim to be young;
  * "event", "compare", "fence" and "lease" cheat watchers, transactions and holders of locks; "cursor" lets
  * scans skip a key between two pages, "ttl" lets keys expire early; "detour" leaves watchers at a replica
- * that is cut off from its leader; "order" and "doubt" cheat Redis clients (forgetful.h). --lasting lets a
- * fault last in every seed, one with those words in its name (faults_lasting.c). --history keeps what the
- * clients saw, but for those of Redis, for dkvctl check. Scenarios: scenario.c; UPDATE=1 rewrites their
- * transcripts.
+ * that is cut off from its leader; "order" and "doubt" cheat Redis clients, "parts" those who write to
+ * several shards (forgetful.h). --lasting lets a fault last in every seed, one with those words in its name
+ * (faults_lasting.c). --history keeps what crowd and tracers saw, for dkvctl check. Scenarios: scenario.c;
+ * UPDATE=1 rewrites their transcripts.
  *
  * Last line: seeds=K bad=B applied=N crashes=N elections=N snapshots=N changes=N. Exit 0: bad=0. */
 #include "base/log.h"
@@ -39,6 +39,7 @@ static const struct {
     {"lease", forgetful_set_lease},     {"ttl", forgetful_set_ttl},
     {"cursor", forgetful_set_cursor},   {"detour", forgetful_set_detour},
     {"order", forgetful_set_order},     {"doubt", forgetful_set_doubt},
+    {"parts", forgetful_set_parts},
 };
 
 struct arguments {
@@ -134,8 +135,8 @@ int main(int argc, char **argv)
            sum.writes, sum.reads, sum.stale, sum.bounded, sum.sessions, sum.unknown, sum.traced,
            sum.installed, sum.replaced, sum.ended);
     printf("flips=%" PRIu64 " doubts=%" PRIu64 " repaired=%" PRIu64 " outvoted=%" PRIu64 " probes=%" PRIu64
-           " pipelined=%" PRIu64 "\n",
-           sum.flips, sum.doubts, sum.repaired, sum.outvoted, sum.probes, sum.pipelined);
+           " pipelined=%" PRIu64 " parts=%" PRIu64 "\n",
+           sum.flips, sum.doubts, sum.repaired, sum.outvoted, sum.probes, sum.pipelined, sum.parts);
     printf("seeds=%" PRIu64 " bad=%" PRIu64 " applied=%" PRIu64 " crashes=%" PRIu64 " elections=%" PRIu64
            " snapshots=%" PRIu64 " changes=%" PRIu64 "\n",
            a.count, bad, sum.applied, sum.crashes, sum.elections, sum.snapshots, sum.changes);

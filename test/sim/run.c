@@ -2,6 +2,7 @@
 #include "base/rest.h"
 #include "sim/crowd.h"
 #include "sim/faults.h"
+#include "sim/loaders.h"
 #include "sim/oracle.h"
 #include "sim/pipelines.h"
 #include "sim/probes.h"
@@ -76,6 +77,7 @@ static void run_turn(struct sim *s, uint64_t until_ms)
     crowd_turn(s->crowd);
     tracers_turn(s->tracers);
     pipelines_turn(s->pipelines);
+    loaders_turn(s->loaders);
     faults_turn(s->faults);
     uint64_t next = w->now_ms + STEP_MS < until_ms ? w->now_ms + STEP_MS : until_ms;
     uint64_t since = w->now_ms;
@@ -173,8 +175,8 @@ static void run_settle(struct sim *s, bool still)
             ask_ms = s->world->now_ms + BALANCE_MS;
         }
         const struct map *map = world_map(s->world);
-        bool quiet =
-            crowd_is_idle(s->crowd) && tracers_are_idle(s->tracers) && pipelines_are_idle(s->pipelines);
+        bool quiet = crowd_is_idle(s->crowd) && tracers_are_idle(s->tracers) &&
+                     pipelines_are_idle(s->pipelines) && loaders_are_idle(s->loaders);
         lacks = !faults_are_over(s->faults) ? "is not healed"
                 : still && !quiet           ? "has clients that wait"
                                             : NULL;
@@ -245,6 +247,7 @@ static void run_judge(struct sim *s)
     crowd_stop(s->crowd);
     tracers_stop(s->tracers);
     pipelines_stop(s->pipelines);
+    loaders_stop(s->loaders);
     run_settle(s, true);
     if (s->totals.outvoted > 0) {
         return;
@@ -257,6 +260,7 @@ static void run_judge(struct sim *s)
     crowd_check(s->crowd);
     tracers_check(s->tracers);
     pipelines_check(s->pipelines);
+    loaders_check(s->loaders);
 }
 
 /* ---- one seed ----------------------------------------------------------------------------------------- */
@@ -299,6 +303,7 @@ static void run_make(struct sim *s)
     s->crowd = crowd_new(s);
     s->tracers = tracers_new(s, has_long_values ? LONG_BYTES : 0);
     s->pipelines = pipelines_new(s, (seed >> 57) % 2 == 0);
+    s->loaders = loaders_new(s, (seed >> 58) % 2 == 0);
     s->world->ctx = s;
     s->world->on_down = run_down;
     if (rng_below(&s->rng, 3) == 0) {
@@ -323,6 +328,7 @@ void sim_run(const struct sim_options *options, struct sim_totals *totals)
     run_judge(&s);
     tracers_free(s.tracers);
     pipelines_free(s.pipelines);
+    loaders_free(s.loaders);
     world_free(s.world);
     probes_free(probes);
     crowd_free(s.crowd);

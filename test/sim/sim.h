@@ -28,6 +28,7 @@ struct sim_totals {
     uint64_t unknown;
     uint64_t traced;    /* what tracers told: operations and events */
     uint64_t pipelined; /* what Redis clients were told, key by key */
+    uint64_t parts;     /* what loaders were told, shard by shard */
     uint64_t probes;    /* served while faults lasted */
     uint64_t installed; /* snapshots that came from another node */
     uint64_t replaced;  /* lost disks brought back */
@@ -50,6 +51,7 @@ struct sim {
     struct crowd *crowd;
     struct tracers *tracers; /* NULL: none */
     struct pipelines *pipelines;
+    struct loaders *loaders;
     struct faults *faults;
 };
 
