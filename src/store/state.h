@@ -27,7 +27,7 @@ struct state_result {
     /* DKV_OK; nothing changed but the index: DKV_NOT_FOUND (delete or touch of a missing key),
      * DKV_WRONG_SHARD, DKV_TOO_LARGE, DKV_BAD_REQUEST (empty key, a body or token that is none, a lease out
      * of bounds), DKV_CONDITION (but a lock's queue may have), DKV_NOT_A_NUMBER, DKV_TOO_LATE, DKV_LIMIT (no
-     * room for one more client, answer or lock), DKV_UNSUPPORTED (no command for a shard: the node stops);
+     * room for one more client, answer or lock), DKV_UNSUPPORTED (no command for a shard);
      * DKV_NO_MEMORY: not even the index changed. A command of version 1 in a state that saw no other then
      * changed nothing at all; else it may be done in part, and the state is of no use any more. */
     dkv_err err;
