@@ -24,7 +24,7 @@
 
 struct loader {
     struct loaders *all;
-    char name[4];
+    char name[12];
     struct caller *caller;
     struct client_call call;
     struct buf asks; /* the request's body, or its prefix */
