@@ -24,11 +24,25 @@ redis=$((PORT_BASE + 30))
 OTHERS+=($!)
 wait_until 10 "Redis itself" quiet redis-cli -p "$redis" ping
 
+# redis-cli adds a line behind an answer that took half a second, as on a disk that stalls. That is no answer; and times
+# to live, which are all from 10 s here, are then shorter by up to as much. Without such a line nothing is excused.
+stall='^[(][0-9.]+s[)]$'
+excuse_stalls() { # EXPECTED GOT
+    awk -v stall="$stall" 'FNR == 1 { pass++ }
+        $0 ~ stall { stalled += pass == 2 ? substr($0, 2) + 0.5 : 0; next }
+        pass == 1 { expected[++n] = $0 }
+        pass < 3 { next }
+        { number = expected[++i]; sub(/.*\(integer\) /, "", number); less = number - $NF }
+        /\(integer\) [0-9]+$/ && number + 0 >= 10 && less > 0 && less <= stalled { sub(/[0-9]+$/, number) }
+        { print }' "$1" "$2" "$2"
+}
+
 as_redis() { # FLAG: its version of the protocol
     redis-cli "$1" --no-raw -p "$redis" flushall >/dev/null
     redis-cli "$1" --no-raw -p "$redis" <"$here/../data/resp/as-redis.txt" >"$DIR/redis.out" 2>&1
     redis-cli "$1" --no-raw -p "$(client_port n1)" <"$here/../data/resp/as-redis.txt" >"$DIR/dkv.out" 2>&1
-    diff "$DIR/redis.out" "$DIR/dkv.out" || fail "these answers are not those of Redis"
+    diff <(grep -Ev "$stall" "$DIR/redis.out") <(excuse_stalls "$DIR/redis.out" "$DIR/dkv.out") ||
+        fail "these answers are not those of Redis"
     say "$(wc -l <"$here/../data/resp/as-redis.txt") commands are answered as by Redis with $1"
 }
 as_redis -2
