@@ -25,7 +25,8 @@ OTHERS+=($!)
 wait_until 10 "Redis itself" quiet redis-cli -p "$redis" ping
 
 # redis-cli adds a line behind an answer that took half a second, as on a disk that stalls. That is no answer; and times
-# to live, which are all from 10 s here, are then shorter by up to as much. Without such a line nothing is excused.
+# to live are then shorter by up to as much. Here they are multiples of 10 s, and are told by that alone, so another such
+# number is excused with them. Without such a line nothing is.
 stall='^[(][0-9.]+s[)]$'
 excuse_stalls() { # EXPECTED GOT
     awk -v stall="$stall" 'FNR == 1 { pass++ }
@@ -33,7 +34,7 @@ excuse_stalls() { # EXPECTED GOT
         pass == 1 { expected[++n] = $0 }
         pass < 3 { next }
         { number = expected[++i]; sub(/.*\(integer\) /, "", number); less = number - $NF }
-        /\(integer\) [0-9]+$/ && number + 0 >= 10 && less > 0 && less <= stalled { sub(/[0-9]+$/, number) }
+        /\(integer\) [0-9]+$/ && number % 10 == 0 && less > 0 && less <= stalled { sub(/[0-9]+$/, number) }
         { print }' "$1" "$2" "$2"
 }
 
